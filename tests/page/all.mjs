@@ -9,6 +9,7 @@ import { everybody } from "./everybody.mjs";
 import { many } from "./many.mjs";
 import { messageGroups } from "./message_groups.mjs";
 import { offers } from "./offers.mjs";
+import { plans } from "./plans.mjs";
 import { why } from "./why.mjs";
 
 const [url, port, pictures] = process.argv.slice(2);
@@ -18,6 +19,7 @@ await delayedMessages(url, pictures);
 await why(url, port);
 await messageGroups(url, port, pictures);
 await alteration(url, pictures);
+await plans(url);
 await everybody(url, pictures);
 await offers(url, port);
 await many(url);

@@ -146,20 +146,19 @@ await test("an offline MQTT session is deleted after its loss has been named", a
   assert.equal((await cells("Sessions", "gateway")).at(-1), "");
   await picture("mqtt-lists");
   await row("Sessions", "pump/1").getByRole("button").click();
-  await page.getByText("1 waiting message are lost").waitFor();
-  await agree("Delete the session of pump/1", "pump/1");
+  await agree("Delete the session of pump/1 with 1 message", "pump/1");
   await row("Sessions", "pump/1").waitFor({ state: "detached" });
 });
 
 await test("retained messages are paged, and cleared singly or by a filter", async () => {
   await button("Next").click();
   await row("Retained messages", "sensors/29/state").getByRole("button").click();
-  await agree("Clear the retained message of", "sensors/29/state");
+  await agree("Clear 1 retained message of", "sensors/29/state");
   assert.equal((await ask("GET", "/mqtt/retained/%2F")).items.length, 29);
   await page.getByLabel("Topic filter").fill("sensors/+/state");
   await row("Retained messages", "sensors/00/state").waitFor();
   await button("Clear all that match…").click();
-  await agree("Clear all retained messages", "sensors/+/state");
+  await agree("Clear 29 retained messages", "sensors/+/state");
   await page.getByText("There is no such message.").waitFor();
   assert.deepEqual(faults, []);
 });

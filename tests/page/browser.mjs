@@ -125,15 +125,21 @@ export async function visitor(url, options = {}) {
       await page.getByLabel("Password").fill(password);
       await button("Log in").click();
     },
-    /** Answers the dialog that asks before something is destroyed. */
-    agree: async (words, typed) => {
+    /** Answers the dialog that asks before something is destroyed. One that ends with a `report` is closed. */
+    agree: async (words, typed, report) => {
       const dialog = page.getByRole("dialog");
       const act = dialog.getByRole("button", { name: words });
       if (typed !== undefined) {
+        await dialog.getByRole("textbox").waitFor();
         assert.ok(await act.isDisabled(), "it must want the name");
         await dialog.getByRole("textbox").fill(typed);
       }
       await act.click();
+      if (report) {
+        await dialog.getByText(report).waitFor();
+        await act.waitFor({ state: "detached" });
+        await dialog.getByRole("button", { name: "Close" }).click();
+      }
       await dialog.waitFor({ state: "hidden" });
     },
     leave: () => context.close(),

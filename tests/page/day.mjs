@@ -158,7 +158,7 @@ export async function day(url) {
     await page.getByLabel("Definition").fill("max-unacked=2");
     await page.getByRole("row", { name: "orders max-unacked 2 ▲ max-length" }).waitFor();
     await button("Delete short").click();
-    await page.getByRole("dialog").getByText("Lost keys: max-length.").waitFor();
+    await page.getByRole("dialog").getByRole("row", { name: "▲ max-length" }).waitFor();
     await button("Cancel").click();
   });
 
@@ -186,6 +186,7 @@ export async function day(url) {
     const row = page.getByRole("row", { name: /max-retained-messages/ });
     await row.getByText("0 of 7").waitFor();
     await row.getByRole("button", { name: "Clear" }).click();
+    await agree("Clear the limit of /");
     await page.getByText("Nothing is limited.").waitFor();
   });
 

@@ -45,7 +45,7 @@ export async function deadLetters(url, pictures) {
     await button("Send back…").click();
     await page.getByText("Would send back 1 of 1 message.").waitFor();
     assert.deepEqual(await orders(), []);
-    await button("Send back").click();
+    await button("Send back dead letters from failed").click();
     await page.getByText("Sent back 1 of 1 message.").waitFor();
     await button("Close").click();
     await second.waitFor({ state: "detached" });
@@ -54,7 +54,7 @@ export async function deadLetters(url, pictures) {
     await button("Send all back…").click();
     await page.getByText("Would send back 2 of 3 messages.").waitFor();
     await picture("preview");
-    await button("Send back").click();
+    await button("Send back dead letters from failed").click();
     await page.getByText("Sent back 2 of 3 messages.").waitFor();
     await page.getByText("1 kept: no x-death header names another queue").waitFor();
     assert.deepEqual(await orders(), ["first", "third"]);

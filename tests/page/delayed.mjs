@@ -29,21 +29,18 @@ export async function delayedMessages(url, pictures) {
     await row("<img src=x>␊").waitFor();
     await picture("list");
     await row("<img").getByRole("button", { name: "Cancel…" }).click();
-    await agree("Cancel this message");
-    await view.getByText("Cancelled 1 of 23.").waitFor();
+    await agree("Cancel 1 delayed message", undefined, "Cancelled 1 of 23.");
     await row("<img").waitFor({ state: "detached" });
 
     await row("www").getByRole("button", { name: "Cancel…" }).click();
-    await page.getByRole("dialog").waitFor();
+    await button("Cancel 1 delayed message").waitFor();
     await picture("dialog");
     await ask("POST", `${exchange}/delayed/cancel`, { message_ids: [ids[1]] });
-    await agree("Cancel this message");
-    await view.getByText("Too late: no waiting message has this id.").waitFor();
+    await agree("Cancel 1 delayed message", undefined, "Too late: no waiting message has this id.");
 
     await button("Later").click();
     await row("order-20").getByRole("button", { name: "Release…" }).click();
-    await agree("Release this message");
-    await view.getByText("Released 1 of 21.").waitFor();
+    await agree("Release 1 delayed message", undefined, "Released 1 of 21.");
     await view.getByRole("searchbox").fill("order");
     await view.getByText("No waiting message has this id.").waitFor();
     await view.getByRole("searchbox").fill("");
@@ -51,7 +48,7 @@ export async function delayedMessages(url, pictures) {
     await view.getByText("Delayed messages (20)").waitFor();
     await picture("narrow");
     await button("Cancel all…").click();
-    await agree("Cancel all delayed messages", "reminders");
+    await agree("Cancel 20 delayed messages", "reminders", "Cancelled 20 of 20.");
     await view.getByText("Delayed messages (0)").waitFor();
     const got = await ask("POST", "/queues/post/mail/get", {
       count: 9,

@@ -229,7 +229,7 @@ async function names(url, ask) {
       await button("Publish").click();
       await page.getByText("At least one queue has it.").waitFor();
       await button("Delete…").click();
-      await agree(/^Delete/, await page.getByRole("dialog").locator("code").first().textContent());
+      await agree(/^Delete/, await page.getByRole("dialog").locator("label code").textContent());
       await page.getByRole("heading", { level: 1, name: "Queues" }).waitFor();
       assert.equal(
         JSON.stringify(await ask("GET", "/queues/%2F?columns=name")).includes(JSON.stringify(name)),

@@ -59,7 +59,8 @@ export async function many(url) {
     for (const name of ["q.00000", "q.00002"])
       await page.getByRole("checkbox", { name: `Choose ${name}` }).check();
     await page.getByRole("button", { name: "Delete…", exact: true }).click();
-    await page.getByRole("dialog").getByText("q.00000, q.00002").waitFor();
+    for (const name of ["q.00000", "q.00002"])
+      await page.getByRole("dialog").getByText(`${name} in many`).waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Delete 2 queues" }).click();
     await row("q.00002").waitFor({ state: "detached" });
     await row("q.00001").waitFor();

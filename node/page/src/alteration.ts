@@ -57,6 +57,5 @@ export function alterationCommand(queue: Queue, request: Alteration): string {
   for (const name of request.remove ?? []) words.push("--remove", name);
   if (request.end_former) words.push("--end-former");
   if (request.force) words.push("--force");
-  if (queue.name.startsWith("-")) words.push("--");
-  return shell(...words, queue.name);
+  return shell(words, queue.name);
 }

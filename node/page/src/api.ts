@@ -7,6 +7,8 @@ export class ApiError extends Error {
     /** 0: the node did not answer. */
     readonly status: number,
     reason: string,
+    /** The field `error` of the node's answer. */
+    readonly code?: string,
   ) {
     super(reason);
   }
@@ -74,8 +76,8 @@ async function fetchWith(
     throw new ApiError(0, NO_ANSWER);
   }
   if (answer.ok) return answer;
-  const said = await answer.text();
-  throw new ApiError(answer.status, reasonOf(said) ?? `${answer.status} ${answer.statusText}`);
+  const said = refusalOf(await answer.text());
+  throw new ApiError(answer.status, said?.reason ?? `${answer.status} ${answer.statusText}`, said?.error);
 }
 
 /** Sends `text` as the body and returns the response's JSON. A read-only request has a time-out. */
@@ -101,10 +103,10 @@ export async function requestText<T>(
   }
 }
 
-function reasonOf(text: string): string | undefined {
+function refusalOf(text: string): { error: string; reason: string } | undefined {
   try {
-    const body = JSON.parse(text) as { reason?: unknown };
-    return typeof body.reason === "string" ? body.reason : undefined;
+    const { error, reason } = JSON.parse(text) as Record<string, unknown>;
+    return typeof reason === "string" ? { error: String(error), reason } : undefined;
   } catch {
     return undefined;
   }

@@ -12,11 +12,11 @@ import { loadRest, rest } from "./pages";
 import { useVhosts } from "./pages/choices";
 import { Login } from "./pages/login";
 import { Overview } from "./pages/overview";
-import { ConfirmDialog } from "./parts/confirm";
 import { HealthBadge } from "./parts/health";
 import { chooseVhost, href, lastView, refine, route, vhost } from "./router";
 import { session } from "./session";
 import { switchTheme } from "./theme";
+import { isOwnVisit } from "./visit";
 
 /** Narrows every list to one virtual host. */
 function VhostChoice() {
@@ -126,6 +126,8 @@ function Frame() {
   const others = rest.value;
   const Page = others?.pageFor(parts);
   const lacking = missingTag(parts);
+  // Ticks, forms, previews and dialogs belong to one view in one virtual host, and end with it.
+  const view = JSON.stringify([parts, vhost.value]);
   // The first page comes first.
   useEffect(() => {
     if (!others) setTimeout(loadRest, parts.length ? 0 : 300);
@@ -154,12 +156,12 @@ function Frame() {
         ) : parts.length > 0 && !others ? (
           <p class="faint">…</p>
         ) : Page ? (
-          <Page key={parts.join("/")} names={parts.slice(1)} />
+          <Page key={view} names={parts.slice(1)} />
         ) : (
           <Overview />
         )}
       </main>
-      <ConfirmDialog />
+      {others && <others.ConfirmDialog key={view} />}
       {others && opened.value === "search" && <others.Search close={close} />}
       {others && opened.value === "help" && <others.Help close={close} />}
     </>
@@ -167,5 +169,6 @@ function Frame() {
 }
 
 export function App() {
-  return session.value ? <Frame /> : <Login />;
+  if (!session.value) return <Login />;
+  return isOwnVisit.value ? <Frame /> : null;
 }

@@ -2,6 +2,7 @@
 
 import { count } from "./format";
 import type { ClusterLink, Node } from "./model";
+import { shell } from "./shell";
 import type { Tolerance } from "./verdict";
 
 export interface Reach {
@@ -59,7 +60,7 @@ export function troubles(nodes: Node[], hasMajority = true): Trouble[] {
     else if (!node.running && without.length === others.length)
       found.push({
         text: `${unreached} Look at that host first; if it is gone for good:`,
-        command: `rabbitmqctl forget_cluster_node ${node.name}`,
+        command: shell(["rabbitmqctl", "forget_cluster_node"], node.name),
       });
     else if (!node.running)
       found.push({

@@ -72,7 +72,7 @@ export function table(of: Record<string, unknown> | undefined): string {
 export function visible(name = ""): string {
   return name
     .replace(/^ +| +$| {2,}/g, (blanks) => "␣".repeat(blanks.length))
-    .replace(/[\p{Cc}\p{Zl}\p{Zp}\u00a0\u200b\u202a-\u202e\u2066-\u2069\ufeff]/gu, (sign) => {
+    .replace(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}\u00a0\u200b\ufeff]/gu, (sign) => {
       const code = sign.charCodeAt(0);
       if (code < 0x20) return String.fromCharCode(0x2400 + code);
       return `\\u${code.toString(16).padStart(4, "0")}`;

@@ -1,7 +1,9 @@
 /** Logging in and out: the node gives the browser a cookie. */
 
 import { ApiError, OWN_FORM } from "./api";
+import { forgetViews } from "./router";
 import { type Session, session } from "./session";
+import { shell } from "./shell";
 import { logOutAtIssuer } from "./sso";
 import { endLogin, loginTrouble, tokenLogin } from "./token";
 
@@ -34,10 +36,10 @@ function refusal(user: string, reason: string | undefined): string {
   if (reason === "Login failed") return "Wrong name or password.";
   if (reason?.includes("own host"))
     return `${user} may log in only from the node's own host. Use another user, or http://localhost there.`;
-  return `${user} has no tag that allows this page: rabbitmqctl set_user_tags ${user} management`;
+  return `${user} has no tag that allows this page: ${shell(["rabbitmqctl", "set_user_tags"], user, "management")}`;
 }
 
-/** A storage key that records that this browser has the cookie, which scripts cannot see. */
+/** A storage key that records whose cookie this browser has. Scripts cannot see the cookie itself. */
 const KEPT = "warren.cookie";
 
 export async function logIn(user: string, password: string): Promise<void> {
@@ -48,7 +50,7 @@ export async function logIn(user: string, password: string): Promise<void> {
   });
   if (status === 401) throw new ApiError(401, refusal(user, body.reason));
   if (status !== 200) throw new ApiError(status, body.reason ?? `The node answered ${status}.`);
-  localStorage.setItem(KEPT, "yes");
+  localStorage.setItem(KEPT, user);
   loginTrouble.value = "";
   session.value = sessionOf(body);
 }
@@ -61,10 +63,26 @@ export async function resume(): Promise<void> {
   else if (status === 401) localStorage.removeItem(KEPT);
 }
 
-export function logOut(): void {
-  void ask("/login", { method: "DELETE" }).catch(() => undefined);
-  localStorage.removeItem(KEPT);
+/** Tabs share the cookie. A tab must not go on under one user's name when its requests are those of another. */
+export function watchOtherTabs(): void {
+  addEventListener("storage", (event) => {
+    if (event.key === KEPT && session.value && !tokenLogin()) endLogin("");
+  });
+}
+
+const LOGOUT_MS = 5000;
+
+export async function logOut(): Promise<void> {
   const byToken = tokenLogin();
-  endLogin("");
-  if (byToken) void logOutAtIssuer(byToken);
+  const answer = await ask("/login", { method: "DELETE", signal: AbortSignal.timeout(LOGOUT_MS) }).catch(
+    () => undefined,
+  );
+  localStorage.removeItem(KEPT);
+  forgetViews();
+  endLogin(
+    byToken || answer?.status === 204
+      ? ""
+      : "You are logged out here, but the node has not confirmed it. The session may stay valid until it expires.",
+  );
+  if (byToken) await logOutAtIssuer(byToken);
 }

@@ -34,21 +34,10 @@ export function affected(group: EffectGroup): string {
 }
 
 /** What the report leaves out; "" if nothing. */
-export function omissions(effects: PolicyEffects, unlisted = effects.unlisted): string {
+export function omissions(effects: PolicyEffects): string {
+  const { unlisted } = effects;
   return [
     ...(unlisted > 0 ? [`${count(unlisted)} more are affected in other ways.`] : []),
     ...(effects.complete ? [] : ["Not all queues could be looked at."]),
   ].join(" ");
-}
-
-/** The effects that the user may not expect; "" if there are none. */
-export function warningsOf(effects: PolicyEffects): string {
-  const sentences = effects.groups
-    .filter((group) => group.warning)
-    .flatMap((group) => [
-      `For ${affected(group)}: ${group.cause}`,
-      ...(group.lost_keys.length > 0 ? [`Lost keys: ${group.lost_keys.join(", ")}.`] : []),
-      ...group.risks,
-    ]);
-  return [...sentences, omissions(effects, effects.unlisted_warnings)].join(" ").trim();
 }

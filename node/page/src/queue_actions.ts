@@ -1,11 +1,11 @@
 /** What can be done to queues as a whole: to one, or to all that are chosen. */
 
-import { path, put, remove } from "./api";
-import { count, total, visible } from "./format";
+import { type Action, confirm } from "./action";
+import { path } from "./api";
+import { counted, withLosses } from "./counts";
+import { count, visible } from "./format";
 import type { Queue } from "./model";
-import { inTurn } from "./parts/choose";
-import { confirm } from "./parts/confirm";
-import { shell } from "./shell";
+import { ctlIn } from "./shell";
 
 export const addressOf = (queue: Queue) => `/queues${path(queue.vhost, queue.name)}`;
 export const nameOf = (queue: Queue) => queue.name;
@@ -14,63 +14,42 @@ export const nameOf = (queue: Queue) => queue.name;
 const called = (queues: Queue[]) =>
   queues.length === 1 ? (queues[0]?.name ?? "") : `${count(queues.length)} queues`;
 
-const listed = (queues: Queue[]) =>
-  queues.length === 1
-    ? {}
-    : {
-        about: `${queues.slice(0, 20).map(nameOf).map(visible).join(", ")}${queues.length > 20 ? ` and ${count(queues.length - 20)} more` : ""}`,
-      };
-
-const typed = (queues: Queue[], needed: boolean) => (needed ? { name: called(queues) } : {});
-
-const messages = (number: number | undefined) =>
-  number === undefined
-    ? "an unknown number of messages"
-    : `${count(number)} ${number === 1 ? "message" : "messages"}`;
-
-const command = (queues: Queue[], word: string) =>
-  queues.length === 1 && queues[0]
-    ? { command: shell("rabbitmqctl", word, "-p", queues[0].vhost, queues[0].name) }
-    : {};
-
-export function purge(queues: Queue[], done: () => void): void {
-  const ready = total(queues.map((queue) => queue.messages_ready));
-  confirm({
-    what: `Purge ${messages(ready)} from ${visible(called(queues))}`,
-    ...listed(queues),
-    ...typed(queues, ready !== 0),
-    ...command(queues, "purge_queue"),
-    go: async (tell) => {
-      await inTurn(queues, (queue) => remove(`${addressOf(queue)}/contents`), nameOf, tell);
-      done();
-    },
-  });
+/** A DELETE for each queue. Several queues are listed, each with its virtual host. */
+function deletions(queues: Queue[], part: string, command: string): Omit<Action, "what"> {
+  const only = queues.length === 1 ? queues[0] : undefined;
+  return {
+    name: called(queues),
+    steps: queues.map((queue) => ({
+      method: "DELETE",
+      path: addressOf(queue) + part,
+      ...(only ? {} : { label: `${queue.name} in ${queue.vhost}` }),
+    })),
+    ...(only && { vhost: only.vhost, command: ctlIn(only.vhost, command, only.name) }),
+  };
 }
 
-export function removeQueues(queues: Queue[], done: () => void): void {
-  const held = total(queues.map((queue) => queue.messages));
-  const takers = total(queues.map((queue) => queue.consumers));
+export const purge = (queues: Queue[], changed: () => void) =>
   confirm({
-    what: `Delete ${visible(called(queues))}${held !== 0 ? ` with ${messages(held)}` : ""}`,
-    ...listed(queues),
-    ...typed(queues, held !== 0 || takers !== 0),
-    ...command(queues, "delete_queue"),
-    go: async (tell) => {
-      await inTurn(queues, (queue) => remove(addressOf(queue)), nameOf, tell);
-      done();
-    },
+    what: (counts) => `Purge ${counted(counts.messages, "messages")} from ${visible(called(queues))}`,
+    ...deletions(queues, "/contents", "purge_queue"),
+    changed,
   });
-}
 
-export function togglePause(queue: Queue, done: () => void): void {
-  const action = queue.state === "paused" ? "resume" : "pause";
+export const removeQueues = (queues: Queue[], changed: () => void) =>
   confirm({
-    what: `${action === "pause" ? "Pause" : "Resume"} the deliveries of ${visible(queue.name)}`,
+    what: (counts) => `Delete ${visible(called(queues))}${withLosses(counts)}`,
+    ...deletions(queues, "", "delete_queue"),
+    changed,
+  });
+
+export function togglePause(queue: Queue, changed: () => void): void {
+  const word = queue.state === "paused" ? "resume" : "pause";
+  void confirm({
+    what: `${word === "pause" ? "Pause" : "Resume"} the deliveries of ${visible(queue.name)}`,
+    vhost: queue.vhost,
     about: "A paused queue keeps its consumers and accepts messages.",
-    ...command([queue], `${action}_queue`),
-    go: async () => {
-      await put(`${addressOf(queue)}/${action}`);
-      done();
-    },
+    command: ctlIn(queue.vhost, `${word}_queue`, queue.name),
+    steps: [{ method: "PUT", path: `${addressOf(queue)}/${word}`, isPlain: true }],
+    changed,
   });
 }

@@ -73,6 +73,14 @@ export function refine(changes: Record<string, string | null>): void {
   remember(hash);
 }
 
+/** Returns to the first page, and forgets the virtual host and the views that the user had chosen. */
+export function forgetViews(): void {
+  vhost.value = "";
+  lastView.clear();
+  history.replaceState(null, "", location.pathname + location.search);
+  route.value = parse("");
+}
+
 export function chooseVhost(name: string): void {
   vhost.value = name;
   lastView.clear();

@@ -75,5 +75,5 @@ test("what is found links to its page, what is copied survives a shell", () => {
   assert.equal(pageOf({ kind: "queue", vhost: "/", name: "a b" }), "#/queues/%2F/a%20b");
   assert.equal(pageOf({ kind: "exchange", vhost: "/", name: "" }), "#/exchanges/%2F/amq.default");
   assert.equal(pageOf({ kind: "user", name: "kevin", vhost: "" }), "#/users/kevin");
-  assert.equal(shell("rabbitmqctl", "it's", "a/b"), "rabbitmqctl 'it'\\''s' a/b");
+  assert.equal(shell(["rabbitmqctl"], "it's", "a/b"), "rabbitmqctl 'it'\\''s' a/b");
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { readArguments, writeArguments } from "../src/arguments";
-import { type EffectGroup, warningsOf } from "../src/policy_effect";
+import { affected, type EffectGroup, omissions } from "../src/policy_effect";
 
 test("arguments are read as they are written", () => {
   const all = { "x-max-length": 10, a: "text", b: true, c: "7", d: ["x"], e: { f: 1.5 }, g: "a=b", h: "" };
@@ -9,7 +9,7 @@ test("arguments are read as they are written", () => {
   assert.throws(() => readArguments("nothing"), /not of the form name=value/);
 });
 
-test("the warnings about a policy name the queues, their lost keys and what is left out", () => {
+test("the effects of a policy name the queues and what is left out", () => {
   const group: EffectGroup = {
     vhost: "/",
     kind: "queue",
@@ -21,11 +21,11 @@ test("the warnings about a policy name the queues, their lost keys and what is l
     new_values: [],
     risks: ["It drops."],
   };
-  const whole = { unlisted: 7, unlisted_warnings: 0, complete: true };
-  assert.equal(warningsOf({ ...whole, groups: [{ ...group, warning: false }] }), "");
+  const whole = { groups: [group], unlisted: 0, unlisted_warnings: 0, complete: true };
+  assert.equal(affected(group), "a, b and 3 more");
+  assert.equal(omissions(whole), "");
   assert.equal(
-    warningsOf({ ...whole, groups: [group], unlisted_warnings: 2, complete: false }),
-    "For a, b and 3 more: It ends. Lost keys: expires. It drops. " +
-      "2 more are affected in other ways. Not all queues could be looked at.",
+    omissions({ ...whole, unlisted: 2, complete: false }),
+    "2 more are affected in other ways. Not all queues could be looked at.",
   );
 });

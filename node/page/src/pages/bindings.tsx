@@ -1,11 +1,11 @@
 /** Bindings as a table, seen from one of their ends. */
 
-import { path, remove } from "../api";
+import { confirm } from "../action";
+import { path } from "../api";
 import { table, visible } from "../format";
 import { granted } from "../granted";
 import type { Binding } from "../model";
 import { Link } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 
 const kind = (one: Binding) => (one.destination_type === "queue" ? "q" : "e");
@@ -25,13 +25,19 @@ export function Bindings(props: {
   const { vhost, end } = props;
   const unbind = (one: Binding) =>
     confirm({
-      what: `Unbind ${one.destination} from ${one.source}`,
-      go: async () => {
-        await remove(
-          `/bindings${path(vhost, "e", one.source, kind(one), one.destination, one.properties_key)}`,
-        );
-        props.done();
-      },
+      what: `Unbind ${visible(one.destination)} from ${visible(one.source)}`,
+      vhost,
+      about: visible(
+        `The binding has the routing key '${one.routing_key}'. Its arguments: ${table(one.arguments) || "none"}.`,
+      ),
+      steps: [
+        {
+          method: "DELETE",
+          path: `/bindings${path(vhost, "e", one.source, kind(one), one.destination, one.properties_key)}`,
+          isPlain: true,
+        },
+      ],
+      changed: props.done,
     });
   return (
     <Table

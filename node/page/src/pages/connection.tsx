@@ -1,14 +1,16 @@
 /** One connection, with its channels, its sessions and links, or its stream publishers and consumers. */
 
-import { path, remove } from "../api";
+import { confirm } from "../action";
+import { path } from "../api";
+import { counted } from "../counts";
 import { bytes, NONE, time, value, visible } from "../format";
 import { useLive } from "../live";
 import type { Channel, Connection } from "../model";
 import { Facts, Link, Missing, State, Trouble } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 import { go } from "../router";
 import { may } from "../session";
+import { shell } from "../shell";
 import { channelColumns } from "./channels";
 import { closeConnections, connectionTone, mayClose } from "./connections";
 import type { PageProps } from "./props";
@@ -33,7 +35,9 @@ export function ConnectionPage({ names: [name = ""] }: PageProps) {
           <button
             type="button"
             class="danger"
-            onClick={() => closeConnections([one], () => go(["connections"]))}
+            onClick={() =>
+              closeConnections([one], live.again).then((isGone) => isGone && go(["connections"]))
+            }
           >
             Close connection
           </button>
@@ -45,14 +49,12 @@ export function ConnectionPage({ names: [name = ""] }: PageProps) {
             disabled={!user}
             onClick={() =>
               confirm({
-                what: `Close all connections of ${user}`,
+                what: (counts) => `Close ${counted(counts.connections, "connections")} of ${visible(user)}`,
+                about: "These are the user's connections in all virtual hosts.",
                 name: user,
-                command: `rabbitmqctl close_all_user_connections ${user} "by the operator"`,
-                go: async () => {
-                  await remove(`/connections/username${path(user)}`);
-                  go(["connections"]);
-                },
-              })
+                command: shell(["rabbitmqctl", "close_all_user_connections"], user, "by the operator"),
+                steps: [{ method: "DELETE", path: `/connections/username${path(user)}` }],
+              }).then((isGone) => isGone && go(["connections"]))
             }
           >
             Close all of {user || "this user"}

@@ -1,12 +1,12 @@
 /** The list of client connections. */
 
-import { path, remove } from "../api";
+import { confirm } from "../action";
+import { path } from "../api";
 import { bytes, count, NONE, total, visible } from "../format";
 import { useLive } from "../live";
 import type { Connection } from "../model";
 import { Link, State, type Tone, Trouble } from "../parts/basics";
-import { inTurn, useChoice } from "../parts/choose";
-import { confirm } from "../parts/confirm";
+import { useChoice } from "../parts/choose";
 import { type Column, Filter, matching, Table } from "../parts/table";
 import { refine, route, vhost } from "../router";
 import { may, session } from "../session";
@@ -162,14 +162,16 @@ const COLUMNS =
 
 export const mayClose = (one: Connection) => may("administrator") || one.user === session.value?.name;
 
-export const closeConnections = (chosen: Connection[], done: () => void) =>
+export const closeConnections = (chosen: Connection[], changed: () => void) =>
   confirm({
     what: `Close ${count(chosen.length)} ${chosen.length === 1 ? "connection" : "connections"}`,
-    about: chosen.slice(0, 10).map(clientOf).join(", "),
-    go: async (tell) => {
-      await inTurn(chosen, (one) => remove(`/connections${path(one.name)}`), clientOf, tell);
-      done();
-    },
+    steps: chosen.map((one) => ({
+      method: "DELETE",
+      path: `/connections${path(one.name)}`,
+      label: `${clientOf(one)} of ${one.user} in ${one.vhost}`,
+      isPlain: true,
+    })),
+    changed,
   });
 
 export function Connections() {

@@ -1,13 +1,14 @@
 /** The history of a dead letter, and the dialog that sends dead letters back to where they died. */
 
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
+import { confirm } from "../action";
 import { fetchApi } from "../api";
+import { counted } from "../counts";
 import { deathsOf } from "../dead_letters";
 import { count, duration, NONE, time, visible } from "../format";
 import { grantedWithin } from "../granted";
 import type { Message, Queue } from "../model";
-import { Command, Link } from "../parts/basics";
-import { Dialog } from "../parts/dialog";
+import { Link } from "../parts/basics";
 import type { Column } from "../parts/table";
 import { addressOf } from "../queue_actions";
 import { followReports, type WorkReport } from "../reports";
@@ -22,7 +23,6 @@ interface Report extends WorkReport {
 }
 
 const times = (number: number) => (number === 1 ? "once" : `${count(number)} times`);
-const messages = (number: number) => `${count(number)} ${number === 1 ? "message" : "messages"}`;
 
 export const isDeadLetter = (message: Message) => deathsOf(message.properties.headers).length > 0;
 
@@ -65,7 +65,7 @@ function Figures({ report, preview }: { report: Report; preview: boolean }) {
   return (
     <>
       <p>
-        <strong>{`${preview ? "Would send" : "Sent"} back ${count(report.sent)} of ${messages(report.total)}.`}</strong>{" "}
+        <strong>{`${preview ? "Would send" : "Sent"} back ${count(report.sent)} of ${counted(report.total, "messages")}.`}</strong>{" "}
         {!report.finished && (
           <progress
             aria-label="Messages examined"
@@ -98,84 +98,49 @@ interface SendBackProps {
   done: () => void;
 }
 
-/** It opens with a dry run, so that the user sees the targets before anything moves. */
-function SendBackDialog({ queue, ids, done, close }: SendBackProps & { close: () => void }) {
-  const [preview, setPreview] = useState(true);
+/** A dry run, which shows where the messages would go. */
+function Targets(props: { address: string; choice: object }) {
   const [report, setReport] = useState<Report>();
   const [failure, setFailure] = useState("");
-  const request = useRef<AbortController | null>(null);
-  const run = async (dry: boolean) => {
-    request.current?.abort();
-    request.current = new AbortController();
-    const { signal } = request.current;
-    setPreview(dry);
-    setReport(undefined);
-    setFailure("");
-    const body = JSON.stringify({ ...(ids ? { ids } : { all: true }), dry_run: dry, progress: true });
-    try {
-      await followReports<Report>(
-        await fetchApi("POST", `${addressOf(queue)}/send-back`, body, signal),
-        setReport,
-      );
-    } catch (error) {
-      if (!signal.aborted) setFailure((error as Error).message);
-    }
-  };
   useEffect(() => {
-    void run(true);
-    return () => request.current?.abort();
+    const stop = new AbortController();
+    const body = JSON.stringify({ ...props.choice, dry_run: true });
+    fetchApi("POST", props.address, body, stop.signal)
+      .then((answer) => followReports<Report>(answer, setReport))
+      .catch((error: Error) => stop.signal.aborted || setFailure(error.message));
+    return () => stop.abort();
   }, []);
-  const leave = () => {
-    close();
-    if (!preview) done();
-  };
   return (
-    <Dialog title={`Send back dead letters from ${visible(queue.name)}`} close={leave}>
-      <p>Each message goes to the queue in which it last died, with its original exchange and routing key.</p>
-      <div aria-live="polite">{report && <Figures report={report} preview={preview} />}</div>
-      <p class="trouble" role="alert">
-        {failure}
-      </p>
-      {!preview && !report?.finished && !failure && <p class="faint">Closing this dialog stops the work.</p>}
-      {preview && (
-        <>
-          <p>
-            The same from a shell:{" "}
-            <Command>
-              {shell(
-                "rabbitmqctl",
-                "send_back_dead_letters",
-                "-p",
-                queue.vhost,
-                queue.name,
-                ...(ids ?? ["--all"]),
-              )}
-            </Command>
-          </p>
-          <p class="buttons">
-            <button
-              type="button"
-              disabled={!report || (report.finished === true && report.sent === 0)}
-              onClick={() => void run(false)}
-            >
-              Send back
-            </button>
-          </p>
-        </>
-      )}
-    </Dialog>
+    <div aria-live="polite">
+      {report && <Figures report={report} preview />}
+      {failure && <p class="trouble">{failure}</p>}
+    </div>
   );
 }
 
+function sendBack({ queue, ids, done }: SendBackProps) {
+  const address = `${addressOf(queue)}/send-back`;
+  const choice = { ...(ids ? { ids } : { all: true }), progress: true };
+  const words = ["rabbitmqctl", "send_back_dead_letters", "-p", queue.vhost];
+  return confirm({
+    what: `Send back dead letters from ${visible(queue.name)}`,
+    vhost: queue.vhost,
+    about:
+      "Each message goes to the queue in which it last died, with its original exchange and routing key.",
+    command: ids ? shell(words, queue.name, ...ids) : shell([...words, "--all"], queue.name),
+    steps: [{ method: "POST", path: address, body: choice }],
+    details: () => <Targets address={address} choice={choice} />,
+    follow: (answer, tell) =>
+      followReports<Report>(answer, (report) => tell(<Figures report={report} preview={false} />)),
+    changed: done,
+  });
+}
+
 export function SendBackButton(props: SendBackProps) {
-  const [open, setOpen] = useState(false);
   if (props.queue.type === "stream" || !grantedWithin(props.queue.vhost, "write")) return null;
   return (
-    <>
-      <button type="button" onClick={() => setOpen(true)}>
-        {props.ids ? "Send back…" : "Send all back…"}
-      </button>
-      {open && <SendBackDialog {...props} close={() => setOpen(false)} />}
-    </>
+    <button type="button" onClick={() => sendBack(props)}>
+      {props.ids ? "Send back…" : "Send all back…"}
+    </button>
   );
 }

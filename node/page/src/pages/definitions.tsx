@@ -1,12 +1,16 @@
 /** Exports the definitions to a file, and imports a file after a preview of its changes. */
 
-import { useState } from "preact/hooks";
-import { fetchApi, path, requestText } from "../api";
-import { count, visible } from "../format";
+import { signal } from "@preact/signals";
+import { useEffect, useState } from "preact/hooks";
+import { submit } from "../action";
+import { fetchApi, path } from "../api";
+import { counted } from "../counts";
+import { visible } from "../format";
 import { PolicyEffectTable } from "../parts/policy_effects";
 import { Table } from "../parts/table";
+import { type Plan, planOf, type Step } from "../plans";
 import type { PolicyEffects } from "../policy_effect";
-import { vhost } from "../router";
+import { route, vhost } from "../router";
 
 interface Change {
   action: string;
@@ -37,34 +41,66 @@ async function download(): Promise<void> {
   URL.revokeObjectURL(link.href);
 }
 
+function Changes({ preview }: Plan<Preview>) {
+  if (!preview?.ok) return <p class="bad">Nothing is imported. {preview?.fault}</p>;
+  if (!preview.total) return <p>All of it is in force already.</p>;
+  const effects = preview.policy_effects;
+  return (
+    <>
+      <p>{counted(preview.total, "changes")}. What the file does not name stays as it is.</p>
+      <Table
+        caption="What the import changes"
+        columns={[
+          { id: "action", title: "Change", cell: (one) => one.action },
+          { id: "kind", title: "Kind", cell: (one) => one.kind.replaceAll("_", " ") },
+          { id: "name", title: "Name", cell: (one) => visible(one.name) },
+          { id: "vhost", title: "Virtual host", cell: (one) => visible(one.vhost) },
+        ]}
+        rows={preview.changes}
+        id={(one) => `${one.kind} ${one.vhost} ${one.name}`}
+        empty=""
+      />
+      {effects && effects.groups.length > 0 && <PolicyEffectTable effects={effects} />}
+    </>
+  );
+}
+
+/** The file outlasts a change of the virtual host, for which it gets a new preview. */
+const chosenFile = signal<File | undefined>(undefined);
+
 export function Definitions() {
-  const [file, setFile] = useState<{ text: string; preview: Preview }>();
+  const file = chosenFile.value;
+  const [planned, setPlanned] = useState<{ step: Step; plan: Plan<Preview> }>();
   const [said, setSaid] = useState({ good: true, text: "" });
   const refuse = (error: Error) => setSaid({ good: false, text: error.message });
-  const read = async (chosen: File | undefined) => {
-    setFile(undefined);
-    setSaid({ good: true, text: chosen ? "Looking …" : "" });
-    if (!chosen) return;
-    try {
-      const text = (await chosen.text()).replace(/^\uFEFF/, "");
-      const preview = await requestText<Preview>("POST", `/definitions${scope()}?dry_run=true`, text);
-      setSaid({ good: preview.ok, text: preview.ok ? "" : `Nothing is imported. ${preview.fault}` });
-      if (preview.ok) setFile({ text, preview });
-    } catch (error) {
-      refuse(error as Error);
-    }
+  useEffect(() => {
+    setPlanned(undefined);
+    if (!file) return;
+    const stop = new AbortController();
+    const look = async () => {
+      setSaid({ good: true, text: "Looking …" });
+      const body = (await file.text()).replace(/^\uFEFF/, "");
+      const step: Step = { method: "POST", path: `/definitions${scope()}`, body };
+      setPlanned({ step, plan: await planOf<Preview>(step, stop.signal) });
+      setSaid({ good: true, text: "" });
+    };
+    look().catch((error) => stop.signal.aborted || refuse(error));
+    return () => stop.abort();
+  }, [file]);
+  useEffect(
+    () => () => {
+      if (route.value.parts[0] !== "definitions") chosenFile.value = undefined;
+    },
+    [],
+  );
+  const take = async (step: Step, plan: Plan<Preview>) => {
+    const place = vhost.value ? { vhost: vhost.value } : {};
+    const what = `Import ${visible(file?.name)}`;
+    if (!(await submit({ what, ...place, steps: [step], details: Changes }, plan))) return;
+    chosenFile.value = undefined;
+    setSaid({ good: true, text: "Imported." });
   };
-  const take = async (text: string) => {
-    try {
-      await requestText("POST", `/definitions${scope()}`, text);
-      setFile(undefined);
-      setSaid({ good: true, text: "Imported." });
-    } catch (error) {
-      refuse(error as Error);
-    }
-  };
-  const total = file?.preview.total ?? 0;
-  const effects = file?.preview.policy_effects;
+  const total = planned?.plan.preview?.total;
   return (
     <>
       <h1>Definitions{vhost.value ? ` of ${vhost.value}` : ""}</h1>
@@ -81,39 +117,28 @@ export function Definitions() {
           <input
             type="file"
             accept=".json,application/json"
-            onChange={(event) => read(event.currentTarget.files?.[0])}
+            onChange={(event) => {
+              chosenFile.value = event.currentTarget.files?.[0];
+            }}
           />
         </label>
       </p>
       <output class={said.good ? "good" : "bad"} aria-live="polite">
         {said.text}
       </output>
-      {file && (
-        <>
+      {planned && (
+        <section aria-label="Preview">
           <p>
-            {total === 0
-              ? "All of it is in force already."
-              : `${count(total)} ${total === 1 ? "change" : "changes"}. What the file does not name stays as it is.`}
+            The file {visible(file?.name)} is imported into{" "}
+            {vhost.value ? `the virtual host ${visible(vhost.value)}` : "the virtual hosts that it names"}.
           </p>
-          {total > 0 && (
-            <Table
-              caption="What the import changes"
-              columns={[
-                { id: "action", title: "Change", cell: (one) => one.action },
-                { id: "kind", title: "Kind", cell: (one) => one.kind.replaceAll("_", " ") },
-                { id: "name", title: "Name", cell: (one) => visible(one.name) },
-                { id: "vhost", title: "Virtual host", cell: (one) => visible(one.vhost) },
-              ]}
-              rows={file.preview.changes}
-              id={(one) => `${one.kind} ${one.vhost} ${one.name}`}
-              empty=""
-            />
+          <Changes {...planned.plan} />
+          {!!total && (
+            <button type="button" onClick={() => take(planned.step, planned.plan).catch(refuse)}>
+              Import {counted(total, "changes")}
+            </button>
           )}
-          {effects && effects.groups.length > 0 && <PolicyEffectTable effects={effects} />}
-          <button type="button" disabled={total === 0} onClick={() => take(file.text)}>
-            Import {count(total)} {total === 1 ? "change" : "changes"}
-          </button>
-        </>
+        </section>
       )}
     </>
   );

@@ -1,12 +1,12 @@
 /** The messages that wait in a delayed exchange, and the buttons that cancel or release them. */
 
 import { useState } from "preact/hooks";
-import { fetchApi } from "../api";
+import { confirm } from "../action";
+import { counted } from "../counts";
 import { bytes, count, duration, NONE, time, visible } from "../format";
 import { useLive } from "../live";
 import type { Exchange } from "../model";
 import { Trouble } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { type Column, Table } from "../parts/table";
 import { followReports, type WorkReport } from "../reports";
 
@@ -42,12 +42,11 @@ function summary(report: Report): string {
   return text;
 }
 
-export function DelayedMessages(props: { address: string; name: string; mayChange: boolean }) {
-  const { address, name, mayChange } = props;
+export function DelayedMessages(props: { address: string; vhost: string; name: string; mayChange: boolean }) {
+  const { address, vhost, name, mayChange } = props;
   const [id, setId] = useState("");
   // The start of each page up to the one that is shown.
   const [starts, setStarts] = useState<string[]>([]);
-  const [outcome, setOutcome] = useState("");
   const query = new URLSearchParams({ limit: "20", from: starts.at(-1) ?? "", message_id: id });
   const live = useLive<{ messages: Delayed[]; next: string | null; total: number }>(
     `${address}/delayed?${query}`,
@@ -61,17 +60,20 @@ export function DelayedMessages(props: { address: string; name: string; mayChang
     const fate = verb === "Cancel" ? "deleted" : "routed at once";
     const ask = () =>
       confirm({
-        what: `${verb} ${one ? "this message" : "all delayed messages"}`,
+        what: (counts) => `${verb} ${counted(counts.messages, "delayed messages")}`,
+        vhost,
         about: `Every waiting message ${one ? `with the id ${visible(one.message_id)}` : `of ${visible(name)}`} will be ${fate}.`,
         ...(one ? {} : { name }),
         dismiss: "Close",
-        go: async (tell) => {
-          const body = JSON.stringify({ ...choice, progress: true });
-          const answer = await fetchApi("POST", `${address}/delayed/${verb.toLowerCase()}`, body);
-          await followReports<Report>(answer, (report) => {
-            tell(summary(report));
-            setOutcome(summary(report));
-          });
+        steps: [
+          {
+            method: "POST",
+            path: `${address}/delayed/${verb.toLowerCase()}`,
+            body: { ...choice, progress: true },
+          },
+        ],
+        follow: (answer, tell) => followReports<Report>(answer, (report) => tell(summary(report))),
+        changed: () => {
           if (!one) setStarts([]);
           live.again();
         },
@@ -131,7 +133,6 @@ export function DelayedMessages(props: { address: string; name: string; mayChang
           Later
         </button>
         {mayChange && !!total && !id && [button("Release"), button("Cancel")]}
-        <output>{outcome}</output>
       </p>
       <Trouble error={live.error} at={live.at} />
       <Table

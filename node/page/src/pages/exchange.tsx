@@ -1,8 +1,10 @@
 /** One exchange: what it is bound to, and where a key would lead. */
 
 import { useState } from "preact/hooks";
-import { path, post, remove } from "../api";
+import { confirm } from "../action";
+import { path, post } from "../api";
 import { readArguments } from "../arguments";
+import { withLosses } from "../counts";
 import { rate, table, visible } from "../format";
 import { granted, grantedWithin } from "../granted";
 import { useLive } from "../live";
@@ -10,7 +12,6 @@ import type { Binding, Exchange, Explanation, Page, Queue } from "../model";
 import { useMoving } from "../moving";
 import { Facts, Field, Fold, Form, Link, Missing, Trouble } from "../parts/basics";
 import { Bound } from "../parts/bound";
-import { confirm } from "../parts/confirm";
 import { PublishForm } from "../parts/publish";
 import { go } from "../router";
 import { Bindings } from "./bindings";
@@ -165,6 +166,7 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
         <DelayedMessages
           key={address}
           address={address}
+          vhost={vhost}
           name={name}
           mayChange={granted("write", "delayed", vhost, name)}
         />
@@ -202,13 +204,11 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
             class="danger"
             onClick={() =>
               confirm({
-                what: `Delete exchange ${name}`,
-                ...(from.data?.length ? { name } : {}),
-                go: async () => {
-                  await remove(address);
-                  go(["exchanges"]);
-                },
-              })
+                what: (counts) => `Delete exchange ${visible(name)}${withLosses(counts)}`,
+                vhost,
+                name,
+                steps: [{ method: "DELETE", path: address }],
+              }).then((isGone) => isGone && go(["exchanges"]))
             }
           >
             Delete exchange

@@ -9,7 +9,7 @@ import { type Exchange, rateOf } from "../model";
 import { Field, Fold, Form, Link, Trouble } from "../parts/basics";
 import { type Column, Filter, matching, Table } from "../parts/table";
 import { vhost as chosenVhost } from "../router";
-import { likelyVhost, useVhosts } from "./choices";
+import { likelyVhost, useChoices, useVhosts } from "./choices";
 import type { PageProps } from "./props";
 
 export const shownName = (name: string) => name || "(default exchange)";
@@ -56,11 +56,10 @@ const columns: Column<Exchange>[] = [
   },
 ];
 
-const TYPES = ["direct", "fanout", "topic", "headers"];
-
 export function Exchanges({ names: [named] }: PageProps) {
   const within = named ?? chosenVhost.value;
   const exchanges = useLive<Exchange[]>(`/exchanges${within ? path(within) : ""}`, 3000);
+  const choices = useChoices();
   const vhosts = useVhosts().filter((one) => grantedWithin(one, "configure"));
   return (
     <>
@@ -95,7 +94,7 @@ export function Exchanges({ names: [named] }: PageProps) {
           >
             <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />
             <Field label="Name" name="name" required />
-            <Field label="Type" name="type" options={TYPES} />
+            <Field label="Type" name="type" options={choices("exchange_types")} value="direct" />
             <Field label="Durability" name="durable" options={["durable", "transient"]} />
             <Field label="Auto delete" name="auto_delete" options={["no", "yes"]} />
             <Field label="Internal" name="internal" options={["no", "yes"]} />

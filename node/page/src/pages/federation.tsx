@@ -1,17 +1,17 @@
 /** Federation: whether each link runs, and if not, why; the upstreams from which links take messages. */
 
 import { useState } from "preact/hooks";
-import { type ApiError, path, put, remove } from "../api";
+import { confirm, submit } from "../action";
+import { type ApiError, path, remove } from "../api";
 import { type FederationLink, settingsOf, type Upstream, upstreamValue, urisOf } from "../federation";
 import { count, NONE, visible } from "../format";
 import { useLive } from "../live";
 import { Field, Fold, Form, Link, State, type Tone, Trouble } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 import { vhost as chosenVhost } from "../router";
 import { may } from "../session";
-import { shell } from "../shell";
-import { likelyVhost, useVhosts } from "./choices";
+import { ctlIn } from "../shell";
+import { likelyVhost, useChoices, useVhosts } from "./choices";
 
 const TONES: Record<string, Tone> = { running: "good", starting: "warn" };
 
@@ -120,25 +120,32 @@ function Links(props: { scope: string }) {
 
 function AddUpstream(props: { added: () => void }) {
   const vhosts = useVhosts();
+  const choices = useChoices();
   return (
     <Form
       action="Add upstream"
       send={async (answers) => {
         const { vhost = "/", name = "" } = answers;
-        await put(`/parameters/federation-upstream${path(vhost, name)}`, { value: upstreamValue(answers) });
-        props.added();
+        const address = `/parameters/federation-upstream${path(vhost, name)}`;
+        const isSet = await submit({
+          what: `Replace upstream ${visible(name)}`,
+          name,
+          steps: [{ method: "PUT", path: address, body: { value: upstreamValue(answers) } }],
+          changed: props.added,
+        });
+        if (!isSet) return undefined;
         return `${name} is set. A policy with federation-upstream=${name} links exchanges or queues to it.`;
       }}
     >
       <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />
-      <Field label="Name" name="name" required hint="An upstream of this name is replaced" />
+      <Field label="Name" name="name" required />
       <Field
         label="URI"
         name="uri"
         required
         hint="As amqp://user:password@host; several with spaces between"
       />
-      <Field label="Acknowledgement mode" name="ack-mode" options={["on-confirm", "on-publish", "no-ack"]} />
+      <Field label="Acknowledgement mode" name="ack-mode" options={choices("ack_modes")} value="on-confirm" />
       <Field label="Prefetch count" name="prefetch-count" type="number" />
       <Field label="Reconnect delay" name="reconnect-delay" type="number" hint="In seconds" />
       <Field
@@ -161,7 +168,7 @@ function AddUpstream(props: { added: () => void }) {
       <Field
         label="Queue type"
         name="queue-type"
-        options={[["", "default"], "classic", "quorum"]}
+        options={[["", "default"], ...choices("queue_types").filter((type) => type !== "stream")]}
         hint="Of that queue"
       />
       <Field label="Upstream queue" name="queue" hint="Empty: the federated queue's own name" />
@@ -173,12 +180,11 @@ function Upstreams(props: { scope: string }) {
   const live = useLive<Upstream[]>(`/parameters/federation-upstream${props.scope}`, 5000);
   const drop = (one: Upstream) =>
     confirm({
-      what: `Delete upstream ${one.name}`,
-      command: shell("rabbitmqctl", "clear_parameter", "-p", one.vhost, "federation-upstream", one.name),
-      go: async () => {
-        await remove(`/parameters/federation-upstream${path(one.vhost, one.name)}`);
-        live.again();
-      },
+      what: `Delete upstream ${visible(one.name)}`,
+      vhost: one.vhost,
+      command: ctlIn(one.vhost, "clear_parameter", "federation-upstream", one.name),
+      steps: [{ method: "DELETE", path: `/parameters/federation-upstream${path(one.vhost, one.name)}` }],
+      changed: live.again,
     });
   const lines = (texts: string[]) => texts.map((text) => <div key={text}>{text}</div>);
   return (

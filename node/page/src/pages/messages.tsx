@@ -1,7 +1,9 @@
 /** Browses a queue's messages without removing, marking or reordering them. */
 
 import { useState } from "preact/hooks";
-import { path, remove } from "../api";
+import { confirm } from "../action";
+import { path } from "../api";
+import { counted } from "../counts";
 import { bytes, count, duration, NONE, time, visible } from "../format";
 import { granted, mayMove } from "../granted";
 import { useLive } from "../live";
@@ -9,7 +11,6 @@ import { useMessageSearch } from "../message_search";
 import type { Message, Queue } from "../model";
 import { Fold, Link, Trouble } from "../parts/basics";
 import { useChoice } from "../parts/choose";
-import { confirm } from "../parts/confirm";
 import { Cells, type Column } from "../parts/table";
 import { refine, route } from "../router";
 import { nothingFound } from "../search_state";
@@ -87,6 +88,7 @@ function List(props: { address: string; queue: Queue }) {
   const choice = useChoice<Message>(
     (one) => one.id,
     (one) => `the message ${one.routing_key}`,
+    question.toString(),
   );
   const again = () => {
     choice.clear();
@@ -143,11 +145,10 @@ function List(props: { address: string; queue: Queue }) {
               class="danger"
               onClick={() =>
                 confirm({
-                  what: `Remove ${count(ids.length)} ${ids.length === 1 ? "message" : "messages"} from ${queue.name}`,
-                  go: async () => {
-                    await remove(`${address}/messages`, { ids });
-                    again();
-                  },
+                  what: `Remove ${counted(ids.length, "messages")} from ${visible(queue.name)}`,
+                  vhost: queue.vhost,
+                  steps: [{ method: "DELETE", path: `${address}/messages`, body: { ids } }],
+                  changed: again,
                 })
               }
             >

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { type ApiError, get, path, post, put } from "../api";
-import { count } from "../format";
+import { count, visible } from "../format";
 import { useLive } from "../live";
 import type { Page, Queue, Shovel } from "../model";
 import { Field, Form } from "../parts/basics";
@@ -47,22 +47,28 @@ export function MoveForm(props: { from: Queue[]; ids?: string[]; done: () => voi
   /** A shovel survives the closing of this page and a node failure. Selected messages move quickly without one. */
   const shovels = !ids && may("policymaker");
   const begin = async (to: string) => {
-    await get(`/queues${path(vhost, to)}?columns=name`).catch(() => {
+    const found = await get<Queue>(`/queues${path(vhost, to)}?columns=effective_settings`).catch(() => {
       throw new Error(`there is no queue '${to}'`);
     });
+    // A shovel would push older messages out of a full target, and nothing here has announced that.
+    const isLimited = found.effective_settings?.some(
+      (one) => one.name.startsWith("max-length") && one.value !== null,
+    );
+    const movePlainly = (queue: Queue) => post(`${addressOf(queue)}/move`, { target: to, all: true });
     setTarget("");
     await inTurn(
       from,
       (queue) =>
-        put(`/parameters/shovel${path(vhost, moveName(queue.name))}`, {
-          value: moveAll(vhost, queue.name, to),
-        }).catch((error: ApiError) => {
-          // A shovel needs more permissions than a plain move.
-          if (error.status !== 400 && error.status !== 401) throw error;
-          return post(`${addressOf(queue)}/move`, { target: to, all: true });
-        }),
+        isLimited
+          ? movePlainly(queue)
+          : put(`/parameters/shovel${path(vhost, moveName(queue.name))}`, {
+              value: moveAll(vhost, queue.name, to),
+            }).catch((error: ApiError) => {
+              // A shovel needs more permissions than a plain move.
+              if (error.status !== 400 && error.status !== 401) throw error;
+              return movePlainly(queue);
+            }),
       nameOf,
-      () => undefined,
     );
     setTarget(to);
     return undefined;
@@ -76,13 +82,13 @@ export function MoveForm(props: { from: Queue[]; ids?: string[]; done: () => voi
         moved += (await post<{ moved: number }>(`${addressOf(queue)}/move`, body)).moved;
       },
       nameOf,
-      () => undefined,
     );
     props.done();
     return `${count(moved)} messages are in ${to}.`;
   };
   return (
     <>
+      {from.length > 1 && <p>From {from.map(nameOf).map(visible).join(", ")}</p>}
       <Form
         action={`Move ${what} messages`}
         send={(answers) => (shovels ? begin(answers.to ?? "") : move(answers.to ?? ""))}

@@ -1,16 +1,16 @@
 /** The MQTT sessions and the retained messages of one virtual host. */
 
 import { useState } from "preact/hooks";
-import { get, path, remove } from "../api";
-import { bytes, count, NONE, total, visible } from "../format";
+import { confirm } from "../action";
+import { path } from "../api";
+import { counted, withLosses } from "../counts";
+import { bytes, NONE, visible } from "../format";
 import { granted, grantedOnAll, grantedWithin } from "../granted";
 import { useLive } from "../live";
-import type { Queue } from "../model";
 import { Link, State, Trouble, timeCell } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { type Column, Filter, Table } from "../parts/table";
 import { refine, route } from "../router";
-import { shell } from "../shell";
+import { ctlIn } from "../shell";
 import { likelyVhost, useVhosts } from "./choices";
 
 interface MqttSession {
@@ -62,25 +62,16 @@ function usePages<T>(address: string, query: Record<string, string>) {
 
 const expiry = (at: number | null) => (at === null ? "never" : timeCell(at));
 
-async function deleteSession(vhost: string, session: MqttSession, done: () => void): Promise<void> {
-  const length = (name: string) =>
-    get<Queue>(`/queues${path(vhost, name)}?columns=messages`).then(
-      (queue) => queue.messages,
-      () => undefined,
-    );
-  const waiting = total([0, ...(await Promise.all(session.queues.map(length)))]);
-  const messages = `${waiting === undefined ? "all" : count(waiting)} waiting ${waiting === 1 ? "message" : "messages"}`;
+const deleteSession = (vhost: string, session: MqttSession, changed: () => void) =>
   confirm({
-    what: `Delete the session of ${visible(session.client_id)}`,
-    about: `Its subscriptions and ${messages} are lost.${session.will_topic ? " Its will is published." : ""}`,
-    ...(waiting === 0 ? {} : { name: session.client_id }),
-    command: shell("rabbitmqctl", "delete_mqtt_session", "-p", vhost, session.client_id),
-    go: async () => {
-      await remove(`/mqtt/sessions${path(vhost, session.client_id)}`);
-      done();
-    },
+    what: (counts) => `Delete the session of ${visible(session.client_id)}${withLosses(counts)}`,
+    vhost,
+    about: `Its subscriptions are lost.${session.will_topic ? " Its will is published." : ""}`,
+    name: session.client_id,
+    command: ctlIn(vhost, "delete_mqtt_session", session.client_id),
+    steps: [{ method: "DELETE", path: `/mqtt/sessions${path(vhost, session.client_id)}` }],
+    changed,
   });
-}
 
 function Sessions({ vhost }: { vhost: string }) {
   const { query } = route.value;
@@ -153,15 +144,14 @@ function RetainedMessages({ vhost }: { vhost: string }) {
   const address = `/mqtt/retained${path(vhost)}`;
   const filter = route.value.query.get("topic") ?? "";
   const { live, buttons } = usePages<Retained>(address, { filter });
-  const clear = (what: string, topics: string) => () =>
+  const clear = (topics: string) => () =>
     confirm({
-      what: `Clear ${what} ${visible(topics)}`,
+      what: (counts) => `Clear ${counted(counts.messages, "retained messages")} of ${visible(topics)}`,
+      vhost,
       name: topics,
-      command: shell("rabbitmqctl", "clear_retained_messages", "-p", vhost, topics),
-      go: async () => {
-        await remove(`${address}?filter=${encodeURIComponent(topics)}`);
-        live.again();
-      },
+      command: ctlIn(vhost, "clear_retained_messages", topics),
+      steps: [{ method: "DELETE", path: `${address}?filter=${encodeURIComponent(topics)}` }],
+      changed: live.again,
     });
   const columns: Column<Retained>[] = [
     { id: "topic", title: "Topic", cell: (one) => visible(one.topic) },
@@ -173,7 +163,7 @@ function RetainedMessages({ vhost }: { vhost: string }) {
       title: "Action",
       cell: (one) =>
         granted("write", "retained", vhost, one.topic) && (
-          <button type="button" class="danger" onClick={clear("the retained message of", one.topic)}>
+          <button type="button" class="danger" onClick={clear(one.topic)}>
             Clear…
           </button>
         ),
@@ -196,7 +186,7 @@ function RetainedMessages({ vhost }: { vhost: string }) {
             type="button"
             class="danger"
             disabled={!filter || !live.data?.items.length}
-            onClick={clear("all retained messages that match", filter)}
+            onClick={clear(filter)}
           >
             Clear all that match…
           </button>

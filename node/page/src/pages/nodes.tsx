@@ -1,13 +1,13 @@
 /** The cluster's nodes: their state, connectivity, resource use and maintenance actions. */
 
 import { useState } from "preact/hooks";
-import { path, post, put } from "../api";
+import { confirm } from "../action";
+import { path, post } from "../api";
 import { reach, troubles } from "../cluster";
 import { bytes, duration, time, visible } from "../format";
 import { useLive } from "../live";
 import type { Explanation, Node } from "../model";
 import { Command, Facts, Fold, Gauge, Link, Trouble } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { Log } from "../parts/log";
 import { ClusterMap, ms } from "../parts/map";
 import { Table } from "../parts/table";
@@ -48,7 +48,7 @@ function Matrix(props: { nodes: Node[] }) {
   );
 }
 
-const REBALANCE = "rabbitmq-queues rebalance all";
+const REBALANCE = shell(["rabbitmq-queues", "rebalance", "all"]);
 
 function Rebalance() {
   const [said, setSaid] = useState("");
@@ -156,11 +156,9 @@ function Maintenance(props: { node: Node; done: () => void }) {
           confirm({
             what: drained ? `Take ${name} back into service` : `Put ${name} into maintenance`,
             ...(drained ? {} : { about: "Its clients are sent away, and other nodes lead its queues." }),
-            command: shell("rabbitmq-upgrade", "-n", name, word),
-            go: async () => {
-              await put(`/nodes${path(name)}/${word}`);
-              props.done();
-            },
+            command: shell(["rabbitmq-upgrade", "-n", name, word]),
+            steps: [{ method: "PUT", path: `/nodes${path(name)}/${word}`, isPlain: true }],
+            changed: props.done,
           })
         }
       >

@@ -1,41 +1,43 @@
 /** The list of policies, and a form that previews which queues a pattern matches. */
 
 import { useEffect, useState } from "preact/hooks";
-import { path, post, put, remove, requestText } from "../api";
+import { confirm, submit } from "../action";
+import { path } from "../api";
 import { readArguments, writeArguments } from "../arguments";
 import { count, table, visible } from "../format";
 import { ownRights } from "../granted";
 import { useLive } from "../live";
 import type { Page, Policy, Queue } from "../model";
 import { Field, Form, Link, Trouble } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { PolicyEffectTable } from "../parts/policy_effects";
 import { Table } from "../parts/table";
-import { type PolicyPreview, warningsOf } from "../policy_effect";
+import { type Plan, planOf, type Step } from "../plans";
+import type { PolicyPreview } from "../policy_effect";
 import { vhost as chosenVhost } from "../router";
 import { may } from "../session";
-import { shell } from "../shell";
-import { likelyVhost, useVhosts } from "./choices";
+import { ctlIn } from "../shell";
+import { likelyVhost, useChoices, useVhosts } from "./choices";
 
 type Kind = "policies" | "operator-policies";
 
-async function confirmDeletion(kind: Kind, policy: Policy, done: () => void) {
-  const address = `/${kind}${path(policy.vhost, policy.name)}`;
-  const about = await post<PolicyPreview>(`${address}/preview`).then(
-    (preview) => warningsOf(preview.policy_effects),
-    (error: Error) => `The effect on the queues is unknown: ${error.message}`,
+function Preview({ preview }: Plan<PolicyPreview>) {
+  if (!preview) return null;
+  return (
+    <>
+      {preview.warnings && <p class="warn">▲ {preview.warnings.join(" ")}</p>}
+      <PolicyEffectTable effects={preview.policy_effects} />
+    </>
   );
-  const command = kind === "policies" ? "clear_policy" : "clear_operator_policy";
-  confirm({
-    what: `Delete policy ${policy.name}`,
-    about,
-    command: shell("rabbitmqctl", command, "-p", policy.vhost, policy.name),
-    go: async () => {
-      await remove(address);
-      done();
-    },
-  });
 }
+
+const confirmDeletion = (kind: Kind, policy: Policy, changed: () => void) =>
+  confirm<PolicyPreview>({
+    what: `Delete policy ${visible(policy.name)}`,
+    command: ctlIn(policy.vhost, kind === "policies" ? "clear_policy" : "clear_operator_policy", policy.name),
+    steps: [{ method: "DELETE", path: `/${kind}${path(policy.vhost, policy.name)}` }],
+    details: Preview,
+    changed,
+  });
 
 const mayChangeOperatorPolicies = () => may("administrator") && !ownRights().operator_policies_locked;
 
@@ -111,10 +113,11 @@ interface Typed {
 
 const SHOWN = 20;
 
-function requestOf(typed: Partial<Typed>) {
+function stepOf(typed: Partial<Typed>): Step {
   const kind: Kind = typed.kind === "operator" ? "operator-policies" : "policies";
   return {
-    address: `/${kind}${path(typed.vhost ?? "/", typed.name ?? "")}`,
+    method: "PUT",
+    path: `/${kind}${path(typed.vhost ?? "/", typed.name ?? "")}`,
     body: {
       pattern: typed.pattern ?? "",
       "apply-to": typed.apply ?? "all",
@@ -124,34 +127,29 @@ function requestOf(typed: Partial<Typed>) {
   };
 }
 
-async function previewOf(typed: Partial<Typed>, signal?: AbortSignal) {
-  const { address, body } = requestOf(typed);
-  return requestText<PolicyPreview>("POST", `${address}/preview`, JSON.stringify(body), signal);
-}
-
 const TYPING_PAUSE_MS = 400;
 
-/** What the policy would change, as the broker reports it after a pause in the typing. */
-function Effects({ typed }: { typed: Typed }) {
-  const [answer, setAnswer] = useState<PolicyPreview | Error>();
+/** The node's plan for the policy, which is asked for after a pause in the typing. */
+function usePolicyPlan(typed: Typed | undefined): Plan<PolicyPreview> | Error | undefined {
+  const [answer, setAnswer] = useState<{ typed: Typed; result: Plan<PolicyPreview> | Error }>();
   useEffect(() => {
-    setAnswer(undefined);
+    if (!typed?.name || !typed.pattern || !typed.definition) return;
     const stop = new AbortController();
-    const show = (result: PolicyPreview | Error) => stop.signal.aborted || setAnswer(result);
-    const timer = setTimeout(() => previewOf(typed, stop.signal).then(show, show), TYPING_PAUSE_MS);
+    const show = (result: Plan<PolicyPreview> | Error) => stop.signal.aborted || setAnswer({ typed, result });
+    const ask = async () => planOf<PolicyPreview>(stepOf(typed), stop.signal);
+    const timer = setTimeout(() => ask().then(show, show), TYPING_PAUSE_MS);
     return () => {
       clearTimeout(timer);
       stop.abort();
     };
   }, [typed]);
-  if (!answer) return <p class="faint">Looking …</p>;
-  if (answer instanceof Error) return <p class="faint">There is no preview: {answer.message}</p>;
-  return (
-    <>
-      {answer.warnings && <p class="warn">▲ {answer.warnings.join(" ")}</p>}
-      <PolicyEffectTable effects={answer.policy_effects} />
-    </>
-  );
+  return answer?.typed === typed ? answer?.result : undefined;
+}
+
+function Effects({ plan }: { plan: ReturnType<typeof usePolicyPlan> }) {
+  if (!plan) return <p class="faint">Looking …</p>;
+  if (plan instanceof Error) return <p class="faint">There is no preview: {plan.message}</p>;
+  return <Preview {...plan} />;
 }
 
 /** The queues that the pattern hits, while it is typed. */
@@ -189,8 +187,6 @@ function Hits({ typed }: { typed: Typed }) {
   );
 }
 
-const KINDS = ["queues", "exchanges", "all", "classic_queues", "quorum_queues"];
-
 export function Policies() {
   const scope = chosenVhost.value ? path(chosenVhost.value) : "";
   const policies = useLive<Policy[]>(`/policies${scope}`, 5000);
@@ -205,7 +201,9 @@ export function Policies() {
     priority: "0",
     definition: "",
   };
+  const choices = useChoices();
   const [typed, setTyped] = useState<Typed>();
+  const plan = usePolicyPlan(typed);
   /** A new form for each policy that is opened. */
   const [opened, setOpened] = useState(0);
   const edit = (values: Typed) => {
@@ -223,15 +221,21 @@ export function Policies() {
       definition: writeArguments(one.definition),
     });
   const save = async (answers: Record<string, string>) => {
-    const { address, body } = requestOf(answers);
-    const warnings = await previewOf(answers).then(
-      (preview) => warningsOf(preview.policy_effects),
-      () => "Its effect on the queues is unknown.",
+    const isSaved = await submit<PolicyPreview>(
+      {
+        what: `Save policy ${visible(answers.name)}`,
+        vhost: answers.vhost ?? "/",
+        steps: [stepOf(answers)],
+        details: Preview,
+        changed: () => {
+          policies.again();
+          operators.again();
+          setTyped((shown) => shown && { ...shown }); // The preview is asked for again.
+        },
+      },
+      plan instanceof Error ? undefined : plan,
     );
-    await put(address, body);
-    policies.again();
-    operators.again();
-    return `Policy ${answers.name} ${warnings ? `is saved. ▲ ${warnings}` : "is in force."}`;
+    return isSaved ? `Policy ${answers.name} is in force.` : undefined;
   };
   return (
     <>
@@ -257,7 +261,12 @@ export function Policies() {
               <Field label="Virtual host" name="vhost" options={vhosts} value={typed.vhost} />
               <Field label="Name" name="name" required value={typed.name} />
               <Field label="Pattern" name="pattern" required value={typed.pattern} hint="As ^orders" />
-              <Field label="Applies to" name="apply" options={KINDS} value={typed.apply} />
+              <Field
+                label="Applies to"
+                name="apply"
+                options={choices("policy_targets")}
+                value={typed.apply}
+              />
               <Field label="Priority" name="priority" type="number" value={typed.priority} />
               <Field
                 label="Definition"
@@ -281,7 +290,7 @@ export function Policies() {
             </Form>
           </div>
           <Hits typed={typed} />
-          {typed.name && typed.pattern && typed.definition && <Effects typed={typed} />}
+          {typed.name && typed.pattern && typed.definition && <Effects plan={plan} />}
           <button type="button" onClick={() => setTyped(undefined)}>
             Close
           </button>

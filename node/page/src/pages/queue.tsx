@@ -1,14 +1,14 @@
 /** One queue: why it is slow, its figures, replicas, consumers and effective settings. */
 
 import { useState } from "preact/hooks";
-import { path, post, remove } from "../api";
+import { confirm } from "../action";
+import { path, post } from "../api";
 import { readArguments } from "../arguments";
 import { bytes, count, duration, readyCount, visible } from "../format";
 import { granted, grantedWithin, mayMove, ownRights } from "../granted";
 import { useLive } from "../live";
 import type { Binding, Exchange, Explanation, Node, Queue, Stats } from "../model";
 import { Facts, Field, Fold, Form, Link, Missing, queueTone, State, Trouble } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { MessageCharts } from "../parts/message_charts";
 import { PublishForm } from "../parts/publish";
 import { RangeChoice, samplesQuery } from "../parts/range";
@@ -116,7 +116,6 @@ function ChangeCopies(props: { queue: Queue; done: () => void }) {
   const nodes = useLive<Node[]>("/nodes?columns=name,type", 30_000).data ?? [];
   const free = nodes.filter((node) => node.type !== "ram" && !members.includes(node.name));
   const address = `/queues/quorum${path(queue.vhost, queue.name)}/replicas`;
-  const words = ["--vhost", queue.vhost, queue.name];
   const locked = ownRights().replicas_locked;
   // The message is kept here, because the form disappears once every node has a replica.
   const [added, setAdded] = useState("");
@@ -156,13 +155,12 @@ function ChangeCopies(props: { queue: Queue; done: () => void }) {
         <Form
           action="Remove a copy…"
           send={async ({ node = "" }) => {
-            confirm({
-              what: `Remove the copy of ${queue.name} on ${node}`,
-              command: shell("rabbitmq-queues", "delete_member", ...words, node),
-              go: async () => {
-                await remove(`${address}/delete`, { node });
-                done();
-              },
+            void confirm({
+              what: `Remove the copy of ${visible(queue.name)} on ${node}`,
+              vhost: queue.vhost,
+              command: shell(["rabbitmq-queues", "delete_member", "--vhost", queue.vhost], queue.name, node),
+              steps: [{ method: "DELETE", path: `${address}/delete`, body: { node } }],
+              changed: done,
             });
             return undefined;
           }}
@@ -279,7 +277,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
                 type="button"
                 class="danger"
                 disabled={queue.protected}
-                onClick={() => removeQueues([queue], () => go(["queues"]))}
+                onClick={() => removeQueues([queue], live.again).then((isGone) => isGone && go(["queues"]))}
               >
                 Delete…
               </button>

@@ -1,6 +1,7 @@
 /** Alters a queue after a preview, and shows the former arguments that it still accepts. */
 
 import { useState } from "preact/hooks";
+import { confirm } from "../action";
 import {
   type Alteration,
   type AlterationPlan,
@@ -8,82 +9,97 @@ import {
   alterationOf,
   editableArguments,
 } from "../alteration";
-import { post } from "../api";
 import { table, visible } from "../format";
 import { granted } from "../granted";
 import type { FormerArguments, Queue } from "../model";
 import { Field, Form, timeCell } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { type Column, Table } from "../parts/table";
+import { type Plan, planOf, type Step } from "../plans";
 import { addressOf } from "../queue_actions";
+import { useChoices } from "./choices";
 
 interface Props {
   queue: Queue;
   done: () => void;
 }
 
-interface Preview {
-  request: Alteration;
-  plan: AlterationPlan;
-}
-
-function confirmAlteration({ queue, done }: Props, request: Alteration, what: string, about: string) {
-  confirm({
-    what,
-    about,
-    ...(request.force ? { name: queue.name } : {}),
-    command: alterationCommand(queue, request),
-    go: async () => {
-      await post(`${addressOf(queue)}/alter`, request);
-      done();
-    },
-  });
-}
+const stepOf = (queue: Queue, request: Alteration): Step => ({
+  method: "POST",
+  path: `${addressOf(queue)}/alter`,
+  body: request,
+});
 
 const shown = (value: unknown) => (value === undefined ? "none" : visible(JSON.stringify(value)));
 
-function Plan({ request, plan, ...props }: Props & Preview) {
-  const force = plan.verdict === "needs_force";
-  const apply = () =>
-    confirmAlteration(props, { ...request, force }, `Alter ${props.queue.name}`, plan.risks.join(" "));
+function Report({ preview: report }: Plan<AlterationPlan>) {
+  if (!report) return null;
   return (
-    <section aria-label="Preview">
+    <>
       <ul>
-        {plan.changes.map(({ name, before, after }) => (
+        {report.changes.map(({ name, before, after }) => (
           <li key={name}>
             <code>{visible(name)}</code> changes from {shown(before)} to {shown(after)}.
           </li>
         ))}
-        {plan.risks.map((risk) => (
+        {report.risks.map((risk) => (
           <li key={risk} class="warn">
             ▲ {risk}
           </li>
         ))}
-        {plan.notes.map((note) => (
+        {report.notes.map((note) => (
           <li key={note}>{note}</li>
         ))}
       </ul>
-      {plan.verdict === "unchanged" && <p>The queue is already as requested.</p>}
-      {plan.verdict === "refused" && (
+      {report.verdict === "unchanged" && <p>The queue is already as requested.</p>}
+      {report.verdict === "refused" && (
         <p class="bad">
-          ✖ {plan.reason} {plan.other_way}
+          ✖ {report.reason} {report.other_way}
         </p>
       )}
-      {(force || plan.verdict === "would_alter") && (
-        <p class="buttons">
-          <button type="button" class={force ? "danger" : ""} onClick={apply}>
-            {force ? "Apply despite the risks…" : "Apply…"}
-          </button>
-        </p>
-      )}
-    </section>
+    </>
   );
+}
+
+async function confirmAlteration({ queue, done }: Props, request: Alteration, what: string, about = "") {
+  const isAltered = await confirm<AlterationPlan>({
+    what,
+    vhost: queue.vhost,
+    about,
+    name: queue.name,
+    command: alterationCommand(queue, request),
+    steps: [stepOf(queue, request)],
+    details: Report,
+  });
+  if (isAltered) done();
+}
+
+interface Preview {
+  request: Alteration;
+  plan: Plan<AlterationPlan>;
+  notice?: string;
 }
 
 export function AlterForm(props: Props) {
   // Edits are compared with the queue as the form first showed it, so they undo nobody else's change.
   const [queue] = useState(props.queue);
   const [preview, setPreview] = useState<Preview>();
+  const types = useChoices()("queue_types").filter((type) => type !== "stream");
+  const verdict = preview?.plan.preview?.verdict;
+  const force = verdict === "needs_force";
+  const apply = async ({ request, plan }: Preview) => {
+    try {
+      const now = await planOf<AlterationPlan>(stepOf(queue, request));
+      if (now.id === plan.id)
+        return confirmAlteration(props, { ...request, force }, `Alter ${visible(queue.name)}`);
+      setPreview({
+        request,
+        plan: now,
+        notice: "The queue or its policies have changed. This is the new preview.",
+      });
+    } catch (error) {
+      setPreview({ request, plan, notice: (error as Error).message });
+    }
+  };
   return (
     <div onInput={() => setPreview(undefined)}>
       <Form
@@ -93,16 +109,11 @@ export function AlterForm(props: Props) {
           setPreview(undefined);
           const request = alterationOf(queue, answers.type ?? "", answers.arguments ?? "");
           if (Object.keys(request).length === 0) throw new Error("Change the type or an argument first.");
-          const plan = await post<AlterationPlan>(`${addressOf(queue)}/alter`, { ...request, dry_run: true });
-          setPreview({ request, plan });
+          setPreview({ request, plan: await planOf(stepOf(queue, request)) });
           return undefined;
         }}
       >
-        <Field
-          label="Queue type"
-          name="type"
-          options={queue.type === "quorum" ? ["quorum", "classic"] : ["classic", "quorum"]}
-        />
+        <Field label="Queue type" name="type" options={types} value={queue.type ?? "classic"} />
         <Field
           label="Queue arguments"
           name="arguments"
@@ -111,7 +122,21 @@ export function AlterForm(props: Props) {
           hint="Write one name=value on each line. Delete a line to remove its argument."
         />
       </Form>
-      <div aria-live="polite">{preview && <Plan {...props} {...preview} />}</div>
+      <div aria-live="polite">
+        {preview && (
+          <section aria-label="Preview">
+            {preview.notice && <p class="warn">▲ {preview.notice}</p>}
+            <Report {...preview.plan} />
+            {(force || verdict === "would_alter") && (
+              <p class="buttons">
+                <button type="button" class={force ? "danger" : ""} onClick={() => apply(preview)}>
+                  {force ? "Apply despite the risks…" : "Apply…"}
+                </button>
+              </p>
+            )}
+          </section>
+        )}
+      </div>
     </div>
   );
 }
@@ -134,7 +159,7 @@ export function FormerArgumentList(props: Props) {
     confirmAlteration(
       props,
       { end_former: true },
-      `End the former arguments of ${queue.name}`,
+      `End the former arguments of ${visible(queue.name)}`,
       "An application that still declares the queue with them will get PRECONDITION_FAILED.",
     );
   return (

@@ -10,9 +10,9 @@ import { Field, Fold, Form } from "../parts/basics";
 import { useChoice } from "../parts/choose";
 import { LongTable } from "../parts/long";
 import { Filter, orderOf } from "../parts/table";
-import { purge, removeQueues } from "../queue_actions";
+import { addressOf, nameOf, purge, removeQueues } from "../queue_actions";
 import { refine, route, vhost } from "../router";
-import { likelyVhost, useVhosts } from "./choices";
+import { likelyVhost, useChoices, useVhosts } from "./choices";
 import { MoveForm } from "./move";
 import type { PageProps } from "./props";
 import { COLUMNS } from "./queue_columns";
@@ -89,10 +89,7 @@ export function Queues({ names: [named] }: PageProps) {
   const columns = useColumns();
   const [counts, setCounts] = useState<Counted["filters"]>();
   const [version, setVersion] = useState(0);
-  const choice = useChoice<Queue>(
-    (queue) => `${queue.vhost} ${queue.name}`,
-    (queue) => queue.name,
-  );
+  const choice = useChoice(addressOf, nameOf);
   const [moving, setMoving] = useState(false);
   const within = named ?? vhost.value;
   const asked = new URLSearchParams({
@@ -173,7 +170,7 @@ export function Queues({ names: [named] }: PageProps) {
         columns={[choice.column, ...columns.shown]}
         order={order}
         path={`/queues${within ? path(within) : ""}?${asked}`}
-        id={(queue) => `${queue.vhost} ${queue.name}`}
+        id={addressOf}
         empty={narrowed ? "No queue fits." : "There is no queue yet."}
         seen={(answer) => setCounts((answer as Counted).filters)}
         version={version}
@@ -185,6 +182,7 @@ export function Queues({ names: [named] }: PageProps) {
 
 function AddQueue(props: { done: () => void }) {
   const vhosts = useVhosts().filter((one) => grantedWithin(one, "configure"));
+  const choices = useChoices();
   if (vhosts.length === 0) return null;
   return (
     <Fold title="Add a queue">
@@ -207,7 +205,7 @@ function AddQueue(props: { done: () => void }) {
         <Field
           label="Type"
           name="type"
-          options={[["default", "default of the virtual host"], "classic", "quorum"]}
+          options={[["default", "default of the virtual host"], ...choices("queue_types")]}
         />
         <Field label="Durability" name="durable" options={["durable", "transient"]} />
         <Field label="Auto delete" name="auto_delete" options={["no", "yes"]} />

@@ -25,6 +25,7 @@ import { UserPage } from "./user";
 import { Users } from "./users";
 import { Limits, VhostPage, Vhosts } from "./vhosts";
 
+export { ConfirmDialog } from "../parts/confirm";
 export { Help } from "../parts/help";
 export { Search } from "../parts/search";
 

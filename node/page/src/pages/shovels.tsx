@@ -1,16 +1,16 @@
 /** Shovels: what moves messages, whether it runs, and if not, why. */
 
-import { path, put, remove } from "../api";
+import { confirm, submit } from "../action";
+import { path, remove } from "../api";
 import { count, NONE, visible } from "../format";
 import { grantedWithin } from "../granted";
 import { useLive } from "../live";
 import type { Shovel } from "../model";
 import { Field, Fold, Form, State, type Tone, Trouble } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 import { vhost as chosenVhost } from "../router";
 import { may } from "../session";
-import { shell } from "../shell";
+import { ctlIn } from "../shell";
 import { here } from "../shovel";
 import { likelyVhost, useVhosts } from "./choices";
 
@@ -136,12 +136,11 @@ export function Shovels() {
                     aria-label={`Delete ${one.name}`}
                     onClick={() =>
                       confirm({
-                        what: `Delete shovel ${one.name}`,
-                        command: shell("rabbitmqctl", "delete_shovel", "-p", one.vhost, one.name),
-                        go: async () => {
-                          await remove(`/parameters/shovel${path(one.vhost, one.name)}`);
-                          live.again();
-                        },
+                        what: `Delete shovel ${visible(one.name)}`,
+                        vhost: one.vhost,
+                        command: ctlIn(one.vhost, "delete_shovel", one.name),
+                        steps: [{ method: "DELETE", path: `/parameters/shovel${path(one.vhost, one.name)}` }],
+                        changed: live.again,
                       })
                     }
                   >
@@ -162,18 +161,21 @@ export function Shovels() {
           <Form
             action="Add shovel"
             send={async (answers) => {
-              const vhost = answers.vhost ?? "/";
-              await put(`/parameters/shovel${path(vhost, answers.name ?? "")}`, {
-                value: {
-                  "src-uri": uriOf(answers.from, vhost),
-                  "src-queue": answers.source ?? "",
-                  "dest-uri": uriOf(answers.to, vhost),
-                  "dest-queue": answers.target ?? "",
-                  "src-delete-after": answers.end ?? "never",
-                },
+              const { vhost = "/", name = "" } = answers;
+              const value = {
+                "src-uri": uriOf(answers.from, vhost),
+                "src-queue": answers.source ?? "",
+                "dest-uri": uriOf(answers.to, vhost),
+                "dest-queue": answers.target ?? "",
+                "src-delete-after": answers.end ?? "never",
+              };
+              const isSet = await submit({
+                what: `Replace shovel ${visible(name)}`,
+                name,
+                steps: [{ method: "PUT", path: `/parameters/shovel${path(vhost, name)}`, body: { value } }],
+                changed: live.again,
               });
-              live.again();
-              return `${answers.name} begins.`;
+              return isSet ? `${name} begins.` : undefined;
             }}
           >
             <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />

@@ -1,19 +1,19 @@
 /** One user: tags, password, and what may be done in each virtual host. */
 
-import { get, path, put, remove } from "../api";
+import { confirm, submit } from "../action";
+import { path } from "../api";
 import { visible } from "../format";
-import { useLive } from "../live";
+import { type Live, useLive } from "../live";
 import { type Permission, tagsOf, type User } from "../model";
 import { Field, Fold, Form, Missing, Trouble } from "../parts/basics";
-import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 import { go } from "../router";
-import { shell } from "../shell";
+import { ctlIn, shell } from "../shell";
 import { likelyVhost, useVhosts } from "./choices";
 import type { PageProps } from "./props";
 import { TAGS } from "./users";
 
-/** Gives a user what another has, in every virtual host. */
+/** Gives a user exactly the permissions and topic permissions of another. */
 function CopyRights(props: { name: string; done: () => void }) {
   const users = useLive<User[]>("/users?columns=name", 30_000).data ?? [];
   const others = users.map((one) => one.name).filter((one) => one !== props.name);
@@ -22,12 +22,14 @@ function CopyRights(props: { name: string; done: () => void }) {
     <Fold title="Copy permissions from another user">
       <Form
         action="Copy permissions"
-        send={async (answers) => {
-          const given = await get<Permission[]>(`/users${path(answers.from ?? "")}/permissions`);
-          for (const { vhost, configure, write, read } of given)
-            await put(`/permissions${path(vhost, props.name)}`, { configure, write, read });
-          props.done();
-          return `${props.name} may do what ${answers.from} may.`;
+        send={async ({ from = "" }) => {
+          const isCopied = await submit({
+            what: `Give ${visible(props.name)} the permissions of ${visible(from)}`,
+            steps: [{ method: "POST", path: `/users${path(props.name)}/copy-permissions`, body: { from } }],
+            changed: props.done,
+          });
+          if (!isCopied) return undefined;
+          return `${props.name} has the permissions and topic permissions of ${from}. The tags are unchanged.`;
         }}
       >
         <Field label="From" name="from" options={others} />
@@ -43,9 +45,8 @@ interface TopicPermission {
   read: string;
 }
 
-function TopicPermissions(props: { name: string; vhosts: string[] }) {
-  const { name, vhosts } = props;
-  const live = useLive<TopicPermission[]>(`/users${path(name)}/topic-permissions`, 5000);
+function TopicPermissions(props: { name: string; vhosts: string[]; live: Live<TopicPermission[]> }) {
+  const { name, vhosts, live } = props;
   return (
     <Fold title="Topic permissions">
       <p class="faint">They narrow which routing keys may be written and read at a topic exchange.</p>
@@ -64,7 +65,13 @@ function TopicPermissions(props: { name: string; vhosts: string[] }) {
               <button
                 type="button"
                 onClick={() =>
-                  remove(`/topic-permissions${path(one.vhost, name, one.exchange)}`).then(live.again)
+                  confirm({
+                    what: `Clear the topic permission of ${visible(name)}`,
+                    steps: [
+                      { method: "DELETE", path: `/topic-permissions${path(one.vhost, name, one.exchange)}` },
+                    ],
+                    changed: live.again,
+                  })
                 }
               >
                 Clear
@@ -79,9 +86,18 @@ function TopicPermissions(props: { name: string; vhosts: string[] }) {
       <Form
         action="Set topic permission"
         send={async ({ vhost = "/", exchange = "", write = "", read = "" }) => {
-          await put(`/topic-permissions${path(vhost, name)}`, { exchange, write, read });
-          live.again();
-          return "Set.";
+          const isSet = await submit({
+            what: `Replace the topic permission of ${visible(name)}`,
+            steps: [
+              {
+                method: "PUT",
+                path: `/topic-permissions${path(vhost, name)}`,
+                body: { exchange, write, read },
+              },
+            ],
+            changed: live.again,
+          });
+          return isSet ? "Set." : undefined;
         }}
       >
         <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />
@@ -101,7 +117,12 @@ interface KnownUser extends User {
 export function UserPage({ names: [name = ""] }: PageProps) {
   const user = useLive<KnownUser>(`/users${path(name)}`, 5000);
   const permissions = useLive<Permission[]>(`/users${path(name)}/permissions`, 5000);
+  const topics = useLive<TopicPermission[]>(`/users${path(name)}/topic-permissions`, 5000);
   const vhosts = useVhosts();
+  const copied = () => {
+    permissions.again();
+    topics.again();
+  };
   if (user.error?.status === 404) return <Missing kind="user" names={[name]} list="users" />;
   const one = user.data;
   return (
@@ -131,12 +152,10 @@ export function UserPage({ names: [name = ""] }: PageProps) {
                 type="button"
                 onClick={() =>
                   confirm({
-                    what: `Keep ${name} out of ${each.vhost}`,
-                    command: shell("rabbitmqctl", "clear_permissions", "-p", each.vhost, name),
-                    go: async () => {
-                      await remove(`/permissions${path(each.vhost, name)}`);
-                      permissions.again();
-                    },
+                    what: `Keep ${visible(name)} out of ${visible(each.vhost)}`,
+                    command: ctlIn(each.vhost, "clear_permissions", name),
+                    steps: [{ method: "DELETE", path: `/permissions${path(each.vhost, name)}` }],
+                    changed: permissions.again,
                   })
                 }
               >
@@ -153,9 +172,14 @@ export function UserPage({ names: [name = ""] }: PageProps) {
       <Form
         action="Set permissions"
         send={async ({ vhost = "/", configure = "", write = "", read = "" }) => {
-          await put(`/permissions${path(vhost, name)}`, { configure, write, read });
-          permissions.again();
-          return `Set in ${vhost}.`;
+          const isSet = await submit({
+            what: `Replace the permissions of ${visible(name)}`,
+            steps: [
+              { method: "PUT", path: `/permissions${path(vhost, name)}`, body: { configure, write, read } },
+            ],
+            changed: permissions.again,
+          });
+          return isSet ? `Set in ${vhost}.` : undefined;
         }}
       >
         <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />
@@ -163,8 +187,8 @@ export function UserPage({ names: [name = ""] }: PageProps) {
         <Field label="Write" name="write" value=".*" />
         <Field label="Read" name="read" value=".*" />
       </Form>
-      <CopyRights name={name} done={permissions.again} />
-      <TopicPermissions name={name} vhosts={vhosts} />
+      <CopyRights name={name} done={copied} />
+      <TopicPermissions name={name} vhosts={vhosts} live={topics} />
       <Fold title="Change password or tags">
         {one && (
           <Form
@@ -174,12 +198,17 @@ export function UserPage({ names: [name = ""] }: PageProps) {
                 password_hash: one.password_hash ?? "",
                 hashing_algorithm: one.hashing_algorithm ?? "",
               };
-              await put(`/users${path(name)}`, {
+              const body = {
                 ...(answers.password ? { password: answers.password } : kept),
                 tags: answers.tags ?? "",
+              };
+              const isChanged = await submit({
+                what: `Change user ${visible(name)}`,
+                name,
+                steps: [{ method: "PUT", path: `/users${path(name)}`, body }],
+                changed: user.again,
               });
-              user.again();
-              return "Changed.";
+              return isChanged ? "Changed." : undefined;
             }}
           >
             <Field label="New password" name="password" type="password" hint="Empty: stays as it is" />
@@ -193,14 +222,11 @@ export function UserPage({ names: [name = ""] }: PageProps) {
           class="danger"
           onClick={() =>
             confirm({
-              what: `Delete user ${name}`,
+              what: `Delete user ${visible(name)}`,
               name,
-              command: shell("rabbitmqctl", "delete_user", name),
-              go: async () => {
-                await remove(`/users${path(name)}`);
-                go(["users"]);
-              },
-            })
+              command: shell(["rabbitmqctl", "delete_user"], name),
+              steps: [{ method: "DELETE", path: `/users${path(name)}` }],
+            }).then((isGone) => isGone && go(["users"]))
           }
         >
           Delete user

@@ -1,11 +1,14 @@
 /** The list of users and their permissions. */
 
 import { useState } from "preact/hooks";
-import { path, put } from "../api";
+import { submit } from "../action";
+import { path } from "../api";
+import { visible } from "../format";
 import { useLive } from "../live";
 import { type Permission, tagsOf, type User } from "../model";
 import { Field, Fold, Form, Link, Trouble } from "../parts/basics";
 import { type Column, Filter, matching, Table } from "../parts/table";
+import type { Step } from "../plans";
 import { type Act, allows, summary } from "../rights";
 import { vhost as chosenVhost } from "../router";
 import { likelyVhost, useVhosts } from "./choices";
@@ -131,17 +134,24 @@ export function Users() {
         <Form
           action="Add user"
           send={async (answers) => {
-            const name = answers.name ?? "";
-            await put(`/users${path(name)}`, { password: answers.password ?? "", tags: answers.tags ?? "" });
-            if (answers.vhost)
-              await put(`/permissions${path(answers.vhost, name)}`, {
-                configure: ".*",
-                write: ".*",
-                read: ".*",
+            const { name = "", password = "", tags = "", vhost } = answers;
+            const steps: Step[] = [{ method: "PUT", path: `/users${path(name)}`, body: { password, tags } }];
+            const body = { configure: ".*", write: ".*", read: ".*" };
+            // A new password ends the user's own session, so it is set last if the user exists.
+            const exists = users.data?.some((one) => one.name === name);
+            if (vhost)
+              steps.splice(exists ? 0 : 1, 0, {
+                method: "PUT",
+                path: `/permissions${path(vhost, name)}`,
+                body,
               });
-            users.again();
-            permissions.again();
-            return `${name} is there${answers.vhost ? ` and may do all in ${answers.vhost}` : ", and may enter no virtual host yet"}.`;
+            const changed = () => {
+              users.again();
+              permissions.again();
+            };
+            if (!(await submit({ what: `Replace user ${visible(name)}`, name, steps, changed })))
+              return undefined;
+            return `${name} is there${vhost ? ` and may do all in ${vhost}` : exists ? "" : ", and may enter no virtual host yet"}.`;
           }}
         >
           <Field label="Name" name="name" required />

@@ -1,33 +1,44 @@
 /** Virtual hosts, and limits on them and on users. */
 
 import type { ComponentChildren } from "preact";
-import { path, put, remove } from "../api";
+import { confirm, submit } from "../action";
+import { path } from "../api";
+import { withLosses } from "../counts";
 import { bytes, count, NONE, rate, readyCount, visible } from "../format";
 import { useLive } from "../live";
 import { type Permission, rateOf, type Vhost } from "../model";
-import { Facts, Field, Fold, Form, Gauge, Link, Missing, State, Trouble } from "../parts/basics";
-import { confirm } from "../parts/confirm";
+import {
+  type Answers,
+  Facts,
+  Field,
+  Fold,
+  Form,
+  Gauge,
+  Link,
+  Missing,
+  State,
+  Trouble,
+} from "../parts/basics";
 import { Table } from "../parts/table";
 import { summary } from "../rights";
 import { go } from "../router";
 import { may } from "../session";
 import { shell } from "../shell";
-import { likelyVhost, useVhosts } from "./choices";
+import { likelyVhost, useChoices, useVhosts } from "./choices";
 import type { PageProps } from "./props";
 
-const removeVhost = (one: Vhost, done: () => void) =>
+const removeVhost = (one: Vhost, changed: () => void) =>
   confirm({
-    what: `Delete virtual host ${visible(one.name)} with its queues and ${one.messages === undefined ? "an unknown number of" : count(one.messages)} messages`,
+    what: (counts) => `Delete virtual host ${visible(one.name)}${withLosses(counts)}`,
     name: one.name,
-    command: shell("rabbitmqctl", "delete_vhost", one.name),
-    go: async () => {
-      await remove(`/vhosts${path(one.name)}`);
-      done();
-    },
+    command: shell(["rabbitmqctl", "delete_vhost"], one.name),
+    steps: [{ method: "DELETE", path: `/vhosts${path(one.name)}` }],
+    changed,
   });
 
 export function Vhosts() {
   const vhosts = useLive<Vhost[]>("/vhosts", 5000);
+  const choices = useChoices();
   return (
     <>
       <h1>Virtual Hosts</h1>
@@ -89,14 +100,14 @@ export function Vhosts() {
         <Fold title="Add a virtual host">
           <Form
             action="Add virtual host"
-            send={async (answers) => {
-              await put(`/vhosts${path(answers.name ?? "")}`, {
-                description: answers.description ?? "",
-                tags: "",
-                ...(answers.type ? { default_queue_type: answers.type } : {}),
+            send={async ({ name = "", description = "", type }) => {
+              const body = { description, ...(type ? { default_queue_type: type } : {}) };
+              const isSet = await submit({
+                what: `Change virtual host ${visible(name)}`,
+                steps: [{ method: "PUT", path: `/vhosts${path(name)}`, body }],
+                changed: vhosts.again,
               });
-              vhosts.again();
-              return `${answers.name} is there. Users need permissions in it.`;
+              return isSet ? `${name} is there. Users need permissions in it.` : undefined;
             }}
           >
             <Field label="Name" name="name" required />
@@ -104,7 +115,7 @@ export function Vhosts() {
             <Field
               label="Queues are, unless they say otherwise"
               name="type"
-              options={[["", "as the node's default"], "classic", "quorum"]}
+              options={[["", "as the node's default"], ...choices("queue_types")]}
             />
           </Form>
         </Fold>
@@ -177,7 +188,11 @@ export function VhostPage({ names: [name = ""] }: PageProps) {
       {may("administrator") && <Entrants name={name} />}
       {one && may("administrator") && (
         <p>
-          <button type="button" class="danger" onClick={() => removeVhost(one, () => go(["vhosts"]))}>
+          <button
+            type="button"
+            class="danger"
+            onClick={() => removeVhost(one, live.again).then((isGone) => isGone && go(["vhosts"]))}
+          >
             Delete virtual host
           </button>
         </p>
@@ -201,15 +216,6 @@ interface Quota {
 }
 
 const RATE_LIMITS = ["max-publish-rate", "max-publish-byte-rate"];
-const USER_LIMITS = ["max-connections", "max-channels", ...RATE_LIMITS];
-const VHOST_LIMITS = [
-  "max-connections",
-  "max-queues",
-  ...RATE_LIMITS,
-  "max-stored-bytes",
-  "max-mqtt-sessions",
-  "max-retained-messages",
-];
 const LIMIT_HINT = "Rates are per second and sizes are in bytes, for the whole cluster.";
 
 /** A figure in the unit of its limit. */
@@ -222,6 +228,7 @@ export function Limits() {
   const vhostLimits = useLive<Limited[]>("/vhost-limits", 5000);
   const userLimits = useLive<Limited[]>("/user-limits", 5000);
   const vhosts = useVhosts();
+  const choices = useChoices();
   const rows = [...(vhostLimits.data ?? []), ...(userLimits.data ?? [])].flatMap((one) =>
     Object.entries(one.value).map(([limit, most]) => ({
       kind: one.vhost === undefined ? "user" : "vhost",
@@ -235,6 +242,15 @@ export function Limits() {
     quotas.again();
     vhostLimits.again();
     userLimits.again();
+  };
+  const setLimit = (kind: "vhost" | "user") => async (answers: Answers) => {
+    const { [kind]: of = "", limit = "", value } = answers;
+    const isSet = await submit({
+      what: `Change the limit of ${visible(of)}`,
+      steps: [{ method: "PUT", path: `/${kind}-limits${path(of, limit)}`, body: { value: Number(value) } }],
+      changed: again,
+    });
+    return isSet ? "Set." : undefined;
   };
   return (
     <>
@@ -286,7 +302,13 @@ export function Limits() {
               may("administrator") && (
                 <button
                   type="button"
-                  onClick={() => remove(`/${one.kind}-limits${path(one.of, one.limit)}`).then(again)}
+                  onClick={() =>
+                    confirm({
+                      what: `Clear the limit of ${visible(one.of)}`,
+                      steps: [{ method: "DELETE", path: `/${one.kind}-limits${path(one.of, one.limit)}` }],
+                      changed: again,
+                    })
+                  }
                 >
                   Clear
                 </button>
@@ -300,36 +322,18 @@ export function Limits() {
       />
       {may("administrator") && (
         <Fold title="Limit a virtual host">
-          <Form
-            action="Set limit"
-            send={async (answers) => {
-              await put(`/vhost-limits${path(answers.vhost ?? "/", answers.limit ?? "")}`, {
-                value: Number(answers.value),
-              });
-              again();
-              return "Set.";
-            }}
-          >
+          <Form action="Set limit" send={setLimit("vhost")}>
             <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />
-            <Field label="Limit" name="limit" options={VHOST_LIMITS} />
+            <Field label="Limit" name="limit" options={choices("vhost_limits")} required />
             <Field label="At most" name="value" type="number" required hint={LIMIT_HINT} />
           </Form>
         </Fold>
       )}
       {may("administrator") && (
         <Fold title="Limit a user">
-          <Form
-            action="Set limit"
-            send={async (answers) => {
-              await put(`/user-limits${path(answers.user ?? "", answers.limit ?? "")}`, {
-                value: Number(answers.value),
-              });
-              again();
-              return "Set.";
-            }}
-          >
+          <Form action="Set limit" send={setLimit("user")}>
             <Field label="User" name="user" required />
-            <Field label="Limit" name="limit" options={USER_LIMITS} />
+            <Field label="Limit" name="limit" options={choices("user_limits")} required />
             <Field label="At most" name="value" type="number" required hint={LIMIT_HINT} />
           </Form>
         </Fold>

@@ -104,6 +104,10 @@ export function Field(props: {
   placeholder?: string;
 }) {
   const id = useId();
+  // A list without the present value would submit its first entry instead.
+  const options = props.options?.map((one) => (typeof one === "string" ? [one, one] : one));
+  if (props.value !== undefined && options && !options.some(([value]) => value === props.value))
+    options.push([props.value, props.value]);
   const common = {
     id,
     name: props.name,
@@ -113,16 +117,13 @@ export function Field(props: {
   return (
     <p class="field">
       <label for={id}>{props.label}</label>
-      {props.options ? (
+      {options ? (
         <select {...common}>
-          {props.options.map((option) => {
-            const [value, label] = typeof option === "string" ? [option, option] : option;
-            return (
-              <option key={value} value={value} selected={value === props.value}>
-                {visible(label)}
-              </option>
-            );
-          })}
+          {options.map(([value, label]) => (
+            <option key={value} value={value} selected={value === props.value}>
+              {visible(label)}
+            </option>
+          ))}
         </select>
       ) : props.rows ? (
         <textarea {...common} rows={props.rows} defaultValue={props.value ?? ""} spellcheck={false} />

@@ -9,9 +9,12 @@ export interface Choice<T> {
   clear: () => void;
 }
 
-/** `name` gives the row's label for screen readers. */
-export function useChoice<T>(id: (row: T) => string, name: (row: T) => string): Choice<T> {
-  const [chosen, setChosen] = useState(new Map<string, T>());
+/** `name` gives the row's label for screen readers. The ticks are dropped when `scope` changes. */
+export function useChoice<T>(id: (row: T) => string, name: (row: T) => string, scope = ""): Choice<T> {
+  const [ticks, setTicks] = useState({ scope, rows: new Map<string, T>() });
+  if (ticks.scope !== scope) setTicks({ scope, rows: new Map() });
+  const chosen = ticks.scope === scope ? ticks.rows : new Map<string, T>();
+  const setChosen = (rows: Map<string, T>) => setTicks({ scope, rows });
   const toggle = (row: T) => {
     const next = new Map(chosen);
     if (!next.delete(id(row))) next.set(id(row), row);
@@ -36,16 +39,14 @@ export function useChoice<T>(id: (row: T) => string, name: (row: T) => string): 
   };
 }
 
-/** Processes the rows one by one, reports progress, and continues after a failure. */
+/** Processes the rows one by one, and continues after a failure. */
 export async function inTurn<T>(
   items: T[],
   act: (item: T) => Promise<unknown>,
   name: (item: T) => string,
-  tell: (text: string) => void,
 ): Promise<void> {
   const failures: string[] = [];
-  for (const [at, item] of items.entries()) {
-    tell(`${at + 1} of ${items.length}: ${name(item)}`);
+  for (const item of items) {
     try {
       await act(item);
     } catch (error) {

@@ -1,109 +1,122 @@
-/** Confirms a destructive action. It says what will be lost, requires the name to be typed if data is deleted, and shows the equivalent command. */
+/** The dialog of an action. It shows the node's plans, requires a name to be typed if data is deleted, and has the equivalent command. */
 
-import { signal } from "@preact/signals";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { currentRun, type PlannedStep, type Run } from "../action";
+import { countsText, summedCounts } from "../counts";
+import { visible } from "../format";
 import { Command } from "./basics";
-
-export interface Destruction {
-  /** The button's words too: "Delete 38,830 messages in invoices". */
-  what: string;
-  /** Additional details, such as the names of several objects. */
-  about?: string;
-  /** The name that must be typed to confirm an irreversible action. */
-  name?: string;
-  /** The equivalent shell command. */
-  command?: string;
-  /** The words of the other button, for an action that is itself called "Cancel". */
-  dismiss?: string;
-  /** `tell` shows how far it is. */
-  go: (tell: (text: string) => void) => Promise<void>;
-}
 
 /** The part of a name that can be typed: without line ends, other control characters or invisible blanks. */
 const typeable = (name: string) =>
   name
-    .replace(/\p{Cc}/gu, "")
+    .replace(/[\p{Cc}\p{Bidi_Control}]/gu, "")
     .replace(/ +/g, " ")
     .trim();
 
-const asked = signal<Destruction | null>(null);
+function linesOf({ step, plan, failure }: PlannedStep): string[] {
+  const said = failure ?? (plan && countsText(plan.counts));
+  const own = step.label === undefined ? failure : `${step.label}${said ? `: ${said}` : ""}`;
+  return [...(own ? [own] : []), ...(plan?.effects ?? [])];
+}
 
-export const confirm = (destruction: Destruction) => {
-  asked.value = destruction;
-};
-
-export function ConfirmDialog() {
+function Question({ run }: { run: Run }) {
+  const { action } = run;
+  const { phase, left, isRenewed, mayOpen, report, failure } = run.state.value;
   const dialog = useRef<HTMLDialogElement>(null);
+  const field = useRef<HTMLInputElement>(null);
   const [typed, setTyped] = useState("");
-  const [told, setTold] = useState("");
-  const [refusal, setRefusal] = useState("");
-  const [busy, setBusy] = useState(false);
-  const now = asked.value;
-  useEffect(() => {
+  const [isOpen, setOpen] = useState(false);
+  const plans = left.flatMap((one) => one.plan ?? []);
+  const [first] = plans;
+  const name = plans.some((plan) => plan.destructive) ? action.name : undefined;
+  useLayoutEffect(() => {
+    const shown = dialog.current;
+    shown?.showModal();
+    return () => shown?.close();
+  }, []);
+  useLayoutEffect(() => {
+    if (phase !== "asking") return;
+    // The answers to an earlier plan do not count for a new one.
     setTyped("");
-    setTold("");
-    setRefusal("");
-    if (now) dialog.current?.showModal();
-    else dialog.current?.close();
-  }, [now]);
-  const act = async (event: SubmitEvent) => {
+    setOpen(false);
+    field.current?.focus();
+  }, [phase]);
+  const what = typeof action.what === "string" ? action.what : action.what(summedCounts(plans));
+  const mayStart = phase === "asking" && first && (name === undefined || typeable(typed) === typeable(name));
+  const start = (event: SubmitEvent) => {
     event.preventDefault();
-    if (!now || busy) return;
-    setBusy(true);
-    setRefusal("");
-    try {
-      await now.go(setTold);
-      asked.value = null;
-    } catch (error) {
-      setRefusal(error instanceof Error ? error.message : String(error));
-    }
-    setBusy(false);
-  };
-  const close = () => {
-    asked.value = null;
+    if (mayStart) void run.start(isOpen);
   };
   return (
-    <dialog ref={dialog} onClose={close} aria-labelledby="confirm-title">
-      {now && (
-        <form onSubmit={act}>
-          <h2 id="confirm-title">{now.what}?</h2>
-          {now.about && <p>{now.about}</p>}
-          {now.name !== undefined && (
-            <p class="field">
-              <label for="confirm-name">
-                Type <code>{typeable(now.name)}</code> to confirm
-              </label>
-              <input
-                id="confirm-name"
-                autocomplete="off"
-                value={typed}
-                onInput={(event) => setTyped(event.currentTarget.value)}
-              />
-            </p>
-          )}
-          {now.command && (
-            <p>
-              The same from a shell: <Command>{now.command}</Command>
-            </p>
-          )}
-          <p aria-live="polite">{told}</p>
-          <p class="trouble" role="alert">
-            {refusal}
+    <dialog ref={dialog} onClose={() => run.close()} aria-labelledby="confirm-title">
+      <form onSubmit={start}>
+        <h2 id="confirm-title">{phase === "planning" ? "Looking …" : `${what}?`}</h2>
+        {isRenewed && (
+          <p class="warn" role="alert">
+            ▲ Something has changed meanwhile, so the node has not acted. This is the new plan.
           </p>
-          <p class="buttons">
-            <button
-              type="submit"
-              class="danger"
-              disabled={busy || (now.name !== undefined && typeable(typed) !== typeable(now.name))}
-            >
-              {now.what}
-            </button>
-            <button type="button" onClick={close}>
-              {now.dismiss ?? "Cancel"}
-            </button>
+        )}
+        {action.vhost !== undefined && <p>Virtual host: {visible(action.vhost)}</p>}
+        {action.about && <p>{action.about}</p>}
+        <ul class="effects">
+          {left.flatMap((one) =>
+            linesOf(one).map((line) => (
+              <li key={`${one.step.path} ${line}`} class={one.failure ? "bad" : ""}>
+                {visible(line)}
+              </li>
+            )),
+          )}
+        </ul>
+        {phase === "asking" && first && action.details?.(first)}
+        {mayOpen && (
+          <p>
+            <label>
+              <input type="checkbox" checked={isOpen} onChange={() => setOpen(!isOpen)} /> Include whatever
+              else is added until the node acts
+            </label>
           </p>
-        </form>
-      )}
+        )}
+        {phase === "asking" && name !== undefined && (
+          <p class="field">
+            <label for="confirm-name">
+              Type <code>{typeable(name)}</code> to confirm
+            </label>
+            <input
+              id="confirm-name"
+              ref={field}
+              autocomplete="off"
+              value={typed}
+              onInput={(event) => setTyped(event.currentTarget.value)}
+            />
+          </p>
+        )}
+        {action.command && (
+          <p>
+            The same from a shell: <Command>{action.command}</Command>
+          </p>
+        )}
+        <div aria-live="polite">{report}</div>
+        <p class="trouble" role="alert">
+          {failure}
+        </p>
+        <p class="buttons">
+          {(phase === "asking" || phase === "running") && (
+            <button type="submit" class="danger" disabled={!mayStart}>
+              {what}
+            </button>
+          )}
+          <button type="button" onClick={() => (phase === "running" ? run.stop() : run.close())}>
+            {phase === "ended" ? "Close" : (action.dismiss ?? "Cancel")}
+          </button>
+        </p>
+      </form>
     </dialog>
   );
+}
+
+/** An action ends with the view in which it began. */
+export function ConfirmDialog() {
+  useEffect(() => () => currentRun.value?.close(), []);
+  const run = currentRun.value;
+  return run && <Question key={run} run={run} />;
 }
