@@ -18,6 +18,14 @@ TEST(Crc32c, IsThatOfRfc3720) {
   EXPECT_EQ(crc32c(0, std::string(up.rbegin(), up.rend())), 0x113FDB5Cu);
 }
 
+TEST(Crc32c, KeepsItsValuesForShortAndLongInputs) {
+  std::string bytes(10'000, '\0');
+  for (std::size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<char>(i * i);
+  EXPECT_EQ(crc32c(0, bytes.substr(0, 5)), 0x9801E437u);
+  EXPECT_EQ(crc32c(0, bytes.substr(0, 3079)), 0x42B5C803u);
+  EXPECT_EQ(crc32c(0, bytes), 0x74ADE215u);
+}
+
 /// Long inputs use the CPU's CRC instruction in three lanes, and single bytes use a table.
 TEST(Crc32c, IsTheSameInOnePieceAndByteByByte) {
   std::mt19937 random(7);

@@ -31,8 +31,11 @@ TEST(Encoding, HexIsWrittenInLowerCaseAndReadInEither) {
   EXPECT_EQ(from_hex("01Ab"), "\x01\xAB");
 }
 
+TEST(Encoding, Base64IgnoresTheBitsBehindTheLastByte) { EXPECT_EQ(from_base64("Zh=="), "f"); }
+
 TEST(Encoding, MalformedTextIsRefused) {
-  for (const char* bad : {"abc", "====", "a===", "Zg==Zg==", "Zm9\n", "-_8="})
+  for (const char* bad : {"abc", "====", "a===", "Zg==Zg==", "Zm9\n", "-_8=", "Zg..", "Zg.=", "Zg",
+                          "Zm9v    ", " Zg=", "Z g="})
     EXPECT_FALSE(from_base64(bad)) << bad;
   for (const char* bad : {"A", "AB", "AA==", "+/8"}) EXPECT_FALSE(from_base64url(bad)) << bad;
   for (const char* bad : {"a", "0g", "-1", "+1", " 1", "0x"}) EXPECT_FALSE(from_hex(bad)) << bad;

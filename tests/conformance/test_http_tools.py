@@ -194,6 +194,16 @@ def test_where_a_new_binding_is(env):
     eq(headers["location"].split("/")[-1] in keys, True, f"{headers['location']} in {keys}")
 
 
+@case(oracle=False, reason="RabbitMQ hashes the arguments with a function of Erlang")
+def test_the_key_of_a_binding_is_the_same_in_every_release(env):
+    """Terraform keeps the key in its state."""
+    queue = env.name()
+    env.ch().declare(queue)
+    path = f"/api/bindings/%2F/e/amq.topic/q/{queue}"
+    env.http("POST", path, {"routing_key": "a", "arguments": {"x": "\u00e4"}})
+    eq([row["properties_key"] for row in env.http("GET", path)[1]], ["a~6a67d6d48ade8b78"])
+
+
 @case(oracle=False, reason="3.10 keeps the number, and no message has that key")
 def test_a_routing_key_is_text(env):
     queue = env.name()

@@ -1,1 +1,1 @@
-warren_test(queue_contents_test DEPS warren_contents)
+warren_test(queue_contents_test DEPS warren_contents warren_definitions warren_queues)
