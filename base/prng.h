@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include "base/plumbing/hashes.h"
+
 namespace warren {
 
 /// splitmix64: one 64-bit state, every seed usable, the same numbers on every build.
@@ -10,12 +12,7 @@ class Prng {
  public:
   explicit Prng(std::uint64_t seed) : state_(seed) {}
 
-  std::uint64_t next() {
-    std::uint64_t z = (state_ += 0x9E3779B97F4A7C15ULL);
-    z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9ULL;
-    z = (z ^ (z >> 27)) * 0x94D049BB133111EBULL;
-    return z ^ (z >> 31);
-  }
+  std::uint64_t next() { return split_mix(state_ += kSplitMixStep); }
   /// A number in [0, bound); 0 when bound is 0.
   std::uint64_t below(std::uint64_t bound) { return bound == 0 ? 0 : next() % bound; }
   /// A number in [lo, hi].

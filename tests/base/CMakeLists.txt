@@ -1,1 +1,1 @@
-warren_test(base_test DEPS warren_base)
+warren_test(base_test DEPS warren_base FOLDERS plumbing)

@@ -3,6 +3,7 @@
 #include <boost/json/serialize.hpp>
 #include <string>
 
+#include "base/plumbing/hashes.h"
 #include "node/broker/definitions/json_values.h"
 
 namespace warren::broker {
@@ -60,11 +61,9 @@ metadata::Command forget_restore(std::string_view key) {
   return metadata::DeleteParameter{"", "", restore_parameter(key)};
 }
 
-/// FNV-1a. Marks are stored, so every release must compute the same value.
+/// Marks are stored, so every release must compute the same value.
 RestoreMark restore_mark_of(std::string_view key) {
-  std::uint32_t hash = 0x811c9dc5;
-  for (const char byte : key) hash = (hash ^ static_cast<std::uint8_t>(byte)) * 0x1000193;
-  return static_cast<RestoreMark>(hash % UINT16_MAX + 1);
+  return static_cast<RestoreMark>(fnv1a_32(key) % UINT16_MAX + 1);
 }
 
 void pass_restore_mark(const metadata::Catalogue& catalogue, const MessageView& original,

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/hashes.h"
 #include "cluster/metadata/walk.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/contents/contents_call.h"
@@ -26,19 +27,12 @@ namespace {
 
 constexpr std::size_t kQueuesListedPerStep = 128;
 
-/// The finalizer of SplitMix64.
-std::uint64_t scrambled(std::uint64_t number) {
-  number = (number ^ (number >> 30)) * 0xBF58476D1CE4E5B9ULL;
-  number = (number ^ (number >> 27)) * 0x94D049BB133111EBULL;
-  return number ^ (number >> 31);
-}
-
 /// Counts queues, with a sum that tells whether two counts are of the same queues.
 struct QueueCount {
   std::uint64_t queues{0}, sum{0};
   void add(metadata::QueueUid uid) {
     ++queues;
-    sum += scrambled(uid);
+    sum += split_mix(uid);
   }
 };
 
@@ -88,14 +82,14 @@ class ServedVersions {
     buckets_ = std::min(kBucketsMax, std::bit_ceil(versions_.size() / kQueuesPerBucket + 1));
     std::vector<std::uint64_t> sums(buckets_);
     for (const auto& [uid, version] : versions_)
-      sums[scrambled(uid) % buckets_] += scrambled(scrambled(uid) + version);
+      sums[split_mix(uid) % buckets_] += split_mix(split_mix(uid) + version);
     for (const std::uint64_t sum : sums)
       fmt::format_to(std::back_inserter(digests_), "{:016x}", sum);
   }
 
   bool changed(metadata::QueueUid uid) const {
     if (!known_ || known_->size() != digests_.size()) return true;
-    const std::size_t at = scrambled(uid) % buckets_ * kDigestChars;
+    const std::size_t at = split_mix(uid) % buckets_ * kDigestChars;
     return known_->compare(at, kDigestChars, digests_, at, kDigestChars) != 0;
   }
 

@@ -1,5 +1,6 @@
 // Bindings: listed, made and removed by the key that names them in a path.
 
+#include "base/plumbing/hashes.h"
 #include "cluster/metadata/walk.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/http/handlers/api_caller.h"
@@ -17,9 +18,7 @@ namespace {
 /// when there are any. The hash (FNV-1a) only has to tell apart and stay the same.
 std::string properties_key(const std::string& routing_key, const FieldTable& arguments) {
   if (arguments.empty()) return routing_key.empty() ? "~" : quote_plus(routing_key);
-  std::uint64_t hash = 0xcbf29ce484222325ULL;
-  for (const char c : arguments.encode()) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3ULL;
-  return fmt::format("{}~{:016x}", quote_plus(routing_key), hash);
+  return fmt::format("{}~{:016x}", quote_plus(routing_key), fnv1a_64(arguments.encode()));
 }
 
 json::object binding_json(const metadata::BindingDef& b) {
