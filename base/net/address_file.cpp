@@ -1,15 +1,11 @@
 #include "base/net/address_file.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
-#include <cerrno>
-#include <cstdio>
 #include <sstream>
-#include <system_error>
 
 #include "base/net/resolver.h"
+#include "base/plumbing/durable_file.h"
 #include "base/regular_file.h"
 
 namespace warren::net {
@@ -38,25 +34,7 @@ Result<void> AddressFile::write(const Entries& entries) const {
   std::string text = owner + "\n";
   for (const auto& [peer, at] : entries)
     text += fmt::format("{} {} {}\n", peer, at.address, at.port);
-  const std::string fresh = path + ".new";
-  ::unlink(fresh.c_str());
-  errno = ENOSPC;  // a short write sets no error
-  const int fd = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  const bool written = fd >= 0 && ::write(fd, text.data(), text.size()) == std::ssize(text) &&
-                       ::fsync(fd) == 0 && std::rename(fresh.c_str(), path.c_str()) == 0;
-  const int error = errno;
-  if (fd >= 0) ::close(fd);
-  if (!written) {
-    ::unlink(fresh.c_str());
-    return make_error(
-        Errc::io, fmt::format("cannot write {}: {}", path, std::generic_category().message(error)));
-  }
-  const int folder = ::open(path.substr(0, path.rfind('/') + 1).c_str(), O_RDONLY | O_CLOEXEC);
-  if (folder >= 0) {
-    ::fsync(folder);
-    ::close(folder);
-  }
-  return {};
+  return replace_file(path, text, 0600);
 }
 
 }  // namespace warren::net

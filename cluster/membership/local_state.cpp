@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -77,16 +76,6 @@ bool take_names(const json::object& from, const char* key, std::vector<std::stri
 
 Error file_error(const char* what, const std::string& path) {
   return make_error(Errc::io, fmt::format("cannot {} {}: {}", what, path, std::strerror(errno)));
-}
-
-bool write_all(int fd, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t n = ::write(fd, bytes.data(), bytes.size());
-    if (n < 0 && errno == EINTR) continue;
-    if (n <= 0) return false;
-    bytes.remove_prefix(static_cast<std::size_t>(n));
-  }
-  return true;
 }
 
 }  // namespace
@@ -264,26 +253,8 @@ Result<std::optional<LocalState>> StateFile::read() const {
 }
 
 Result<void> StateFile::write(const LocalState& state) const {
-  const std::string fresh = path() + ".new";
-  // Root may write here for the tools, in a directory of the service's user: no link is followed.
-  ::unlink(fresh.c_str());
-  const int fd = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-  if (fd < 0) return file_error("write", fresh);
-  struct stat old {};
-  const bool anothers = ::lstat(path().c_str(), &old) == 0 && S_ISREG(old.st_mode) && old.st_uid != ::geteuid();
-  if (anothers && ::fchown(fd, old.st_uid, old.st_gid) != 0) {
-    ::close(fd);
-    return file_error("keep the owner of", path());
-  }
-  const bool written = write_all(fd, encode(state)) && ::fsync(fd) == 0;
-  ::close(fd);
-  if (!written || ::rename(fresh.c_str(), path().c_str()) != 0) return file_error("write", path());
-  const int directory = ::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0) return file_error("sync", directory_);
-  const bool synced = ::fsync(directory) == 0;
-  ::close(directory);
-  if (!synced) return file_error("sync", directory_);
-  return {};
+  // Root may write here for the tools, in a directory of the service's user.
+  return replace_file(path(), encode(state), 0600, FileOwner::unchanged);
 }
 
 }  // namespace warren::membership

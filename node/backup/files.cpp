@@ -12,6 +12,8 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/plumbing/durable_file.h"
+
 namespace warren::backup {
 namespace {
 
@@ -27,19 +29,6 @@ Error file_error(std::string_view action, std::string_view name) {
                                 code == EPIPE ? "the reader has closed the pipe (Broken pipe)"
                                               : std::strerror(code)));
 }
-
-bool write_whole(int fd, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t done = ::write(fd, bytes.data(), bytes.size());
-    if (done < 0 && errno == EINTR) continue;
-    if (done < 0) return false;
-    bytes.remove_prefix(static_cast<std::size_t>(done));
-  }
-  return true;
-}
-
-/// Pipes and most devices have nothing to sync.
-bool sync_if_possible(int fd) { return ::fsync(fd) == 0 || errno == EINVAL || errno == ENOTSUP; }
 
 std::string folder_of(const std::string& path) {
   const std::string folder = std::filesystem::path(path).parent_path().string();
@@ -99,7 +88,7 @@ Error OutputFile::failure() const {
 }
 
 Result<> OutputFile::write(std::string_view bytes) {
-  if (!write_whole(fd_, bytes)) return failure();
+  if (!write_all(fd_, bytes)) return failure();
   written_ += bytes.size();
   if (written_ - flushed_ >= kFlushStepBytes) {
     // Only a hint: commit() reports any error.
@@ -167,7 +156,7 @@ Result<std::size_t> InputFile::read(std::span<char> into) {
     if (done == 0) break;
     got += static_cast<std::size_t>(done);
   }
-  if (spool_ >= 0 && !write_whole(spool_, {into.data(), got}))
+  if (spool_ >= 0 && !write_all(spool_, {into.data(), got}))
     return file_error("keep a copy of the input in", spool_folder_ + " (TMPDIR)");
   return got;
 }

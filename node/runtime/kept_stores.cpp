@@ -1,16 +1,14 @@
 #include "node/runtime/kept_stores.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
 #include <cstdint>
-#include <cstring>
 #include <filesystem>
 #include <utility>
+
+#include "base/plumbing/durable_file.h"
 
 namespace warren::server {
 
@@ -34,15 +32,6 @@ std::vector<std::pair<std::uint64_t, std::string>> numbered_stores(const std::st
   return found;
 }
 
-Result<void> sync_data_directory(const std::string& path) {
-  const int directory = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool synced = directory >= 0 && ::fsync(directory) == 0;
-  const int why = errno;
-  if (directory >= 0) ::close(directory);
-  if (synced) return {};
-  return make_error(Errc::io, fmt::format("cannot sync {}: {}", path, std::strerror(why)));
-}
-
 }  // namespace
 
 Result<KeptStore> keep_store(const std::string& data_dir, std::string_view label,
@@ -56,7 +45,7 @@ Result<KeptStore> keep_store(const std::string& data_dir, std::string_view label
   if (failed)
     return make_error(Errc::io,
                       fmt::format("cannot move the store to {}: {}", kept.path, failed.message()));
-  if (auto synced = sync_data_directory(data_dir); !synced) return synced.error();
+  if (auto synced = sync_directory(data_dir); !synced) return synced.error();
   for (std::size_t i = 0; i + most <= older.size(); ++i) {
     std::filesystem::remove_all(older[i].second, failed);
     if (!failed) kept.deleted.push_back(older[i].second);

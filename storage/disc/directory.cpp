@@ -15,6 +15,8 @@
 #include <fstream>
 #include <utility>
 
+#include "base/plumbing/durable_file.h"
+
 namespace warren::storage {
 namespace {
 
@@ -36,10 +38,6 @@ Result<void> sync_path(const std::string& path, int flags) {
   ::close(fd);
   if (failed != 0) return io_error("cannot sync " + path, failed);
   return {};
-}
-
-Result<void> sync_directory(const std::string& path) {
-  return sync_path(path.empty() ? "." : path, O_RDONLY | O_DIRECTORY);
 }
 
 /// Only the digit tells versions apart, so one other byte that differs is damage and does no harm.
@@ -111,16 +109,7 @@ Result<DirectoryState> inspect_directory(const std::string& directory) {
 }
 
 Result<void> mark_made(const std::string& directory) {
-  const std::string path = directory + kMarkFile;
-  const std::string fresh = path + ".new";
-  {
-    std::ofstream out(fresh, std::ios::trunc);
-    out << kMark;
-    if (!out.flush()) return make_error(Errc::io, "cannot write " + fresh);
-  }
-  if (auto synced = sync_path(fresh, O_RDONLY); !synced) return synced;
-  if (::rename(fresh.c_str(), path.c_str()) != 0) return io_error("cannot rename " + fresh);
-  return sync_directory(directory);
+  return warren::replace_file(directory + kMarkFile, kMark, 0644);
 }
 
 Result<void> cut_log(const WalScan& scan) {

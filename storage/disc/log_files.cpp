@@ -1,5 +1,6 @@
 #include "storage/disc/log_files.h"
 
+#include "base/plumbing/durable_file.h"
 #include "storage/disc/batch_count.h"
 
 #include <fcntl.h>
@@ -23,14 +24,6 @@ constexpr std::string_view kSpare = "spare-";
 
 bool is_log(const std::string& name) { return name.ends_with(".log"); }
 
-bool sync_directory(const std::string& directory) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return false;
-  const bool synced = ::fsync(fd) == 0;
-  ::close(fd);
-  return synced;
-}
-
 std::vector<std::string> spares(const std::string& directory) {
   std::vector<std::string> out;
   std::error_code failed;
@@ -50,7 +43,7 @@ bool write_mark(const std::string& directory, const std::string& path) {
   const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
   if (fd < 0) return false;
   ::close(fd);
-  return sync_directory(directory);
+  return static_cast<bool>(sync_directory(directory));
 }
 
 std::uint64_t read_base(const std::string& log) {
@@ -80,7 +73,7 @@ bool clear_bases(const std::string& directory) {
   for (const auto& mark : marks) {
     if (::unlink(mark.c_str()) != 0) return false;
   }
-  return sync_directory(directory);
+  return static_cast<bool>(sync_directory(directory));
 }
 
 bool clear_spares(const std::string& directory) {
@@ -88,7 +81,7 @@ bool clear_spares(const std::string& directory) {
   for (const auto& path : found) {
     if (::unlink(path.c_str()) != 0) return false;
   }
-  return found.empty() || sync_directory(directory);
+  return found.empty() || static_cast<bool>(sync_directory(directory));
 }
 
 LogSpace log_space(const std::string& directory) {

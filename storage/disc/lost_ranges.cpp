@@ -1,34 +1,21 @@
 #include "storage/disc/lost_ranges.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <fstream>
 #include <iterator>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/plumbing/durable_file.h"
 
 namespace warren::storage {
 namespace {
 
 constexpr const char* kLostRowsFile = "LOST_ROWS";
 constexpr std::uint8_t kLostRowsVersion = 1;
-
-bool write_and_sync(const std::string& path, int flags, std::string_view bytes) {
-  const int fd = ::open(path.c_str(), flags | O_CLOEXEC, 0640);
-  if (fd < 0) return false;
-  const bool done =
-      (bytes.empty() || ::write(fd, bytes.data(), bytes.size()) == std::ssize(bytes)) &&
-      ::fsync(fd) == 0;
-  const int error = errno;
-  ::close(fd);
-  errno = error;
-  return done;
-}
 
 }  // namespace
 
@@ -39,13 +26,7 @@ std::string key_behind(Keyspace space, std::string_view key) {
 
 Result<void> replace_file(const std::string& directory, const std::string& name,
                           std::string_view bytes) {
-  const std::string path = directory + "/" + name;
-  const std::string fresh = path + ".new";
-  if (write_and_sync(fresh, O_WRONLY | O_CREAT | O_TRUNC, bytes) &&
-      ::rename(fresh.c_str(), path.c_str()) == 0 &&
-      write_and_sync(directory, O_RDONLY | O_DIRECTORY, {}))
-    return {};
-  return make_error(Errc::io, "cannot write " + path + ": " + std::strerror(errno));
+  return warren::replace_file(directory + "/" + name, bytes, 0640);
 }
 
 Result<void> LostRanges::load() {

@@ -1,13 +1,12 @@
 #include "cluster/transport/auth/cookie_rotation.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+
+#include "base/plumbing/durable_file.h"
 
 namespace warren::transport {
 namespace {
@@ -63,15 +62,6 @@ Result<RotationStep> stage(std::vector<Cookie> cookies) {
   return RotationStep{cookies, standing(cookies)};
 }
 
-/// The directory's entry is what makes the rename last.
-void sync_directory(const std::string& file) {
-  const std::string directory = file.substr(0, file.rfind('/') + 1);
-  const int fd = ::open(directory.empty() ? "." : directory.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return;
-  (void)::fsync(fd);
-  ::close(fd);
-}
-
 Result<RotationStep> commit(const std::vector<Cookie>& cookies) {
   if (committed(cookies)) return RotationStep{cookies, standing(cookies)};
   if (!staged(cookies)) return make_error(Errc::conflict, "no new cookie is staged on this node");
@@ -86,7 +76,7 @@ Result<RotationStep> commit(const std::vector<Cookie>& cookies) {
     return make_error(Errc::io,
                       fmt::format("cannot rename {} to {}: {}", from, file, std::strerror(errno)));
   }
-  sync_directory(file);
+  (void)sync_directory(file.substr(0, file.rfind('/') + 1) + ".");  // the new cookie is in place
   Cookie used = *next, old = cookies.front();
   used.file = file;
   old.source = kRetiring;

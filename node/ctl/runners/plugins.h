@@ -16,7 +16,7 @@ using config::PluginInfo;
 using config::read_enabled_plugins;
 using config::with_dependencies;
 
-/// Replaces the file as a whole. Errors: io, permission_denied naming the file.
+/// Replaces the file as a whole. Errors: io, naming the file.
 Result<> write_enabled_plugins(const std::string& file, const std::set<std::string>& names);
 
 }  // namespace warren::ctl

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <cerrno>
 #include <charconv>
 #include <fstream>
 #include <istream>
@@ -18,6 +17,7 @@
 #include "base/json_limits.h"
 #include "base/json_text.h"
 #include "base/lenient_json.h"
+#include "base/plumbing/durable_file.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/config/formats/text_file.h"
 #include "node/ctl/invocation/context.h"
@@ -98,17 +98,6 @@ int bad_format(Context& context, const Invocation& invocation) {
   return bad_argument(context, invocation, "Format should be either json or erlang");
 }
 
-/// To a file, after which it is on disc, or to a pipe, which takes a part at a time and has no disc.
-bool write_all(int fd, std::string_view text) {
-  while (!text.empty()) {
-    const ssize_t done = ::write(fd, text.data(), text.size());
-    if (done < 0 && errno == EINTR) continue;
-    if (done <= 0) return false;
-    text.remove_prefix(static_cast<std::size_t>(done));
-  }
-  return ::fsync(fd) == 0 || errno == EINVAL || errno == ENOTSUP;
-}
-
 bool looks_like_size(const std::string& text) {
   return !text.empty() && std::isdigit(static_cast<unsigned char>(text.front())) != 0;
 }
@@ -171,7 +160,7 @@ int run_export_definitions(Context& context, const Invocation& invocation) {
   }
   // Password hashes are in it: for the owner only.
   const int fd = ::open(file.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  const bool written = fd >= 0 && write_all(fd, text);
+  const bool written = fd >= 0 && write_all(fd, text) && sync_if_possible(fd);  // it may be a pipe
   if (fd >= 0) ::close(fd);
   if (written) return kExitOk;
   context.world.err << "Error:\ncannot write " << file << "\n";

@@ -6,13 +6,12 @@
 #include <cerrno>
 #include <chrono>
 #include <condition_variable>
-#include <cstdio>
-#include <filesystem>
 #include <mutex>
 #include <system_error>
 #include <thread>
 #include <utility>
 
+#include "base/plumbing/durable_file.h"
 #include "base/regular_file.h"
 
 namespace warren::timeline {
@@ -21,19 +20,18 @@ namespace {
 
 constexpr std::string_view kTimelineHeader = "warren-timeline 1 ";
 
-/// Returns false if a call has failed, and leaves the reason in errno.
-bool write_timeline_text(const std::string& path, int flags, std::string_view text, bool syncs) {
-  const int file = ::open(path.c_str(), flags | O_CLOEXEC, 0600);
-  if (file < 0) return false;
-  for (ssize_t written = 0; written >= 0 && !text.empty();) {
-    written = ::write(file, text.data(), text.size());
-    if (written > 0) text.remove_prefix(static_cast<std::size_t>(written));
-  }
-  const bool is_done = text.empty() && (!syncs || ::fsync(file) == 0);
-  const int reason = errno;
-  ::close(file);
-  errno = reason;
-  return is_done;
+/// Takes the reason of a failure from errno.
+Result<void> timeline_outcome(bool is_done) {
+  if (is_done) return {};
+  return make_error(Errc::io, std::generic_category().message(errno));
+}
+
+Result<void> append_timeline_text(const std::string& path, std::string_view text, bool syncs) {
+  const int file = ::open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC);
+  auto outcome =
+      timeline_outcome(file >= 0 && write_all(file, text) && (!syncs || ::fsync(file) == 0));
+  if (file >= 0) ::close(file);
+  return outcome;
 }
 
 }  // namespace
@@ -94,13 +92,13 @@ class TimelineFile::Writer : public std::enable_shared_from_this<Writer> {
       const bool syncs = Steady::now() >= sync_at_;
       is_writing_ = true;
       lock.unlock();
-      const bool is_done = carry_out(job, syncs);
-      const std::error_code reason(errno, std::generic_category());
+      const Result<void> outcome = carry_out(job, syncs);
+      const bool is_done = static_cast<bool>(outcome);
       lock.lock();
       is_writing_ = false;
       if (syncs || !is_done) sync_at_ = Steady::now() + kSyncInterval;
       needs_sync = is_done && !syncs && !job.removes && job.header.empty();
-      if (!is_done && !is_failing_) failure_ = reason.message();
+      if (!is_done && !is_failing_) failure_ = outcome.error().text;
       is_failing_ = !is_done;
       has_gap_ = has_gap_ || !is_done;
       changed_.notify_all();
@@ -109,19 +107,12 @@ class TimelineFile::Writer : public std::enable_shared_from_this<Writer> {
     has_thread_ = false;
   }
 
-  bool carry_out(const Job& job, bool syncs) const {
-    if (job.removes) return ::unlink(path_.c_str()) == 0 || errno == ENOENT;
+  Result<void> carry_out(const Job& job, bool syncs) const {
+    if (job.removes) return timeline_outcome(::unlink(path_.c_str()) == 0 || errno == ENOENT);
     std::string text = job.header;
     for (const EventRef& event : job.events) append_event(text, *event);
-    if (job.header.empty()) return write_timeline_text(path_, O_WRONLY | O_APPEND, text, syncs);
-    const std::string fresh = path_ + ".new";
-    if (write_timeline_text(fresh, O_WRONLY | O_CREAT | O_TRUNC, text, true) &&
-        std::rename(fresh.c_str(), path_.c_str()) == 0)
-      return write_timeline_text(std::filesystem::path(path_).parent_path(), O_RDONLY, {}, true);
-    const int reason = errno;
-    ::unlink(fresh.c_str());
-    errno = reason;
-    return false;
+    return job.header.empty() ? append_timeline_text(path_, text, syncs)
+                              : replace_file(path_, text, 0600);
   }
 
   const std::string path_;
