@@ -1,12 +1,11 @@
 #include "node/control/messages/text_search.h"
 
-#include <zlib.h>
-
 #include <algorithm>
 #include <array>
 #include <cstring>
 #include <utility>
 
+#include "base/plumbing/gzip.h"
 #include "node/message/conversion.h"
 #include "node/message/properties.h"
 
@@ -66,39 +65,29 @@ bool names_compression(std::string_view properties) {
 
 class TextSearch::Unpacker {
  public:
-  explicit Unpacker(std::string_view packed) : left_(packed) {
-    constexpr int kGzipOrZlib = 32 + MAX_WBITS;
-    if (inflateInit2(&stream_, kGzipOrZlib) != Z_OK) end_ = Outcome::damaged;
-  }
-  ~Unpacker() { inflateEnd(&stream_); }
-  Unpacker(const Unpacker&) = delete;
-  Unpacker& operator=(const Unpacker&) = delete;
+  explicit Unpacker(std::string_view packed) : left_(packed) {}
 
   /// `running` until the last piece has been returned.
   Outcome end() const { return end_; }
 
   std::string_view next_piece() {
     if (end_ != Outcome::running) return {};
-    const auto offered = static_cast<uInt>(std::min(left_.size(), kSearchPieceBytes));
-    stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(left_.data()));
-    stream_.avail_in = offered;
-    stream_.next_out = reinterpret_cast<Bytef*>(piece_.data());
-    stream_.avail_out = static_cast<uInt>(piece_.size());
-    const int status = inflate(&stream_, Z_NO_FLUSH);
-    left_.remove_prefix(offered - stream_.avail_in);
-    const std::size_t size = piece_.size() - stream_.avail_out;
+    std::string_view offered = left_.substr(0, kSearchPieceBytes);
+    const std::size_t size = inflater_.read(offered, piece_);
+    left_.remove_prefix(static_cast<std::size_t>(offered.data() - left_.data()));
     unpacked_ += size;
-    if (status == Z_STREAM_END && has_gzip_signature(left_))
-      inflateReset(&stream_);  // A gzip file may have several members.
-    else if (status != Z_OK)
-      end_ = status == Z_STREAM_END ? Outcome::absent : Outcome::damaged;
+    const bool has_ended = inflater_.state() == Inflater::State::ended;
+    if (has_ended && has_gzip_signature(left_))
+      inflater_.restart();  // A gzip file may have several members.
+    else if (inflater_.state() != Inflater::State::running)
+      end_ = has_ended ? Outcome::absent : Outcome::damaged;
     if (end_ == Outcome::running && unpacked_ >= kUnpackedMax) end_ = Outcome::too_large;
     return {piece_.data(), size};
   }
 
  private:
   std::string_view left_;
-  z_stream stream_{};
+  Inflater inflater_{Inflater::Format::gzip_or_zlib};
   std::array<char, kSearchPieceBytes> piece_;
   std::size_t unpacked_{0};
   Outcome end_{Outcome::running};

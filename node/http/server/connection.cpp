@@ -7,6 +7,8 @@
 #include <boost/asio/write.hpp>
 #include <chrono>
 
+#include "base/plumbing/gzip.h"
+#include "node/http/protocol/gzip.h"
 #include "node/http/protocol/sites.h"
 #include "node/http/server/call.h"
 #include "node/http/server/websocket_upgrade.h"
@@ -405,7 +407,7 @@ void Connection::write(Response response) {
 /// the connection closes.
 void Connection::begin_body(bool whole) {
   if (asked_.gzip && (piece_.size() >= kGzipFrom || !whole)) {
-    gzip_ = std::make_unique<Gzip>();
+    gzip_ = std::make_unique<Deflater>();
     head_ += "content-encoding: gzip\r\nvary: accept-encoding\r\n";
   }
   if (whole && gzip_) {

@@ -13,9 +13,9 @@
 
 #include "base/net/certificate_watcher.h"
 #include "base/net/socket.h"
+#include "base/plumbing/gzip.h"
 #include "base/result.h"
 #include "base/shares.h"
-#include "node/http/protocol/gzip.h"
 #include "node/http/protocol/message.h"
 #include "node/http/server/connection_memory.h"
 #include "node/net/handshakes.h"
@@ -103,7 +103,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::string input_;
   std::string head_;   ///< of the answer, until its length is known
   std::string piece_;  ///< of the body, not yet sent
-  std::unique_ptr<Gzip> gzip_;
+  std::unique_ptr<Deflater> gzip_;
   std::string sending_;  ///< what the socket takes now
   std::size_t sent_{0};
   decltype(Response::more) more_;

@@ -1,7 +1,6 @@
 #include "node/http/server/page.h"
 
-#include "node/http/protocol/gzip.h"
-
+#include "base/plumbing/gzip.h"
 #include "node/http/server/rabbitmqadmin.inc"
 #include "node/page/page_files.h"
 #include <algorithm>
@@ -45,7 +44,7 @@ std::optional<Response> page_response(const Request& request, const std::string&
   if (file != files.end()) {
     response.content_type = file->type;
     response.gzip = request.gzip;
-    response.body = request.gzip ? std::string(file->gzip) : gunzip(file->gzip);
+    response.body = request.gzip ? std::string(file->gzip) : gunzip(file->gzip, SIZE_MAX).value();
     return response;
   }
   if (path != "/") return std::nullopt;
