@@ -32,6 +32,7 @@ find_package(OpenSSL 3 REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(CURL 7.87 REQUIRED)
 find_package(Protobuf 3.21 REQUIRED)
+find_package(absl CONFIG REQUIRED)
 find_package(gRPC CONFIG REQUIRED)
 find_package(RocksDB CONFIG REQUIRED)
 # The store reads RocksDB's files itself, so each new major version needs the crash and damage tests of tests/storage.

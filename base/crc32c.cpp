@@ -1,6 +1,7 @@
 #include "base/crc32c.h"
 
 #include <array>
+#include <boost/crc.hpp>
 #include <cstddef>
 #include <cstring>
 
@@ -15,27 +16,6 @@
 
 namespace warren {
 namespace {
-
-constexpr std::uint32_t kPolynomial = 0x82F63B78u;
-
-constexpr std::array<std::uint32_t, 256> make_table() {
-  std::array<std::uint32_t, 256> table{};
-  for (std::uint32_t i = 0; i < 256; ++i) {
-    std::uint32_t c = i;
-    for (int bit = 0; bit < 8; ++bit) c = (c & 1) != 0 ? kPolynomial ^ (c >> 1) : c >> 1;
-    table[i] = c;
-  }
-  return table;
-}
-
-constexpr auto kTable = make_table();
-
-std::uint32_t by_table(std::uint32_t crc, std::string_view bytes) {
-  for (const char byte : bytes) {
-    crc = kTable[(crc ^ static_cast<unsigned char>(byte)) & 0xFF] ^ (crc >> 8);
-  }
-  return crc;
-}
 
 #if defined(WARREN_CRC_TARGET)
 
@@ -56,6 +36,16 @@ __attribute__((target(WARREN_CRC_TARGET))) inline std::uint64_t add_word(std::ui
 #endif
 }
 
+__attribute__((target(WARREN_CRC_TARGET))) inline std::uint32_t add_bytes(std::uint32_t crc,
+                                                                          std::string_view bytes) {
+#if defined(__x86_64__)
+  for (const char byte : bytes) crc = _mm_crc32_u8(crc, static_cast<std::uint8_t>(byte));
+#else
+  for (const char byte : bytes) crc = __crc32cb(crc, static_cast<std::uint8_t>(byte));
+#endif
+  return crc;
+}
+
 /// A linear map over the 32 bits of a CRC: what `kLane` zero bytes do to it, one table per byte.
 /// The instruction has a latency of three and a rate of one, so three independent lanes are run
 /// and then joined with this map.
@@ -69,7 +59,7 @@ struct ZeroLane {
     for (int byte = 0; byte < 4; ++byte) {
       for (std::uint32_t value = 0; value < 256; ++value) {
         table[static_cast<std::size_t>(byte)][value] =
-            by_table(value << (8 * byte), {zeros.data(), zeros.size()});
+            add_bytes(value << (8 * byte), {zeros.data(), zeros.size()});
       }
     }
   }
@@ -120,20 +110,28 @@ __attribute__((target(WARREN_CRC_TARGET))) std::uint32_t by_instruction(std::uin
            static_cast<std::uint32_t>(third);
   }
   for (; left >= 8; at += 8, left -= 8) wide = add_word(wide, word_at(at));
-  return by_table(static_cast<std::uint32_t>(wide), {at, left});
+  return add_bytes(static_cast<std::uint32_t>(wide), {at, left});
 }
 
 #endif
 
 }  // namespace
 
+std::uint32_t portable_crc32c(std::uint32_t crc, std::string_view bytes) {
+  // Boost takes the initial remainder with its bits reversed. The inner CRC, of no bytes, does that.
+  constexpr std::uint32_t kPolynomial = 0x1EDC6F41;
+  boost::crc_optimal<32, kPolynomial, 0, UINT32_MAX, true, true> sum(
+      boost::crc_optimal<32, kPolynomial, 0, 0, false, true>(~crc).checksum());
+  sum.process_bytes(bytes.data(), bytes.size());
+  return sum.checksum();
+}
+
 std::uint32_t crc32c(std::uint32_t crc, std::string_view bytes) {
-  crc = ~crc;
 #if defined(WARREN_CRC_TARGET)
   static const bool kHasInstruction = has_instruction();
-  if (kHasInstruction) return ~by_instruction(crc, bytes);
+  if (kHasInstruction) return ~by_instruction(~crc, bytes);
 #endif
-  return ~by_table(crc, bytes);
+  return portable_crc32c(crc, bytes);
 }
 
 }  // namespace warren

@@ -5,6 +5,7 @@
 #include <boost/url/parse_path.hpp>
 #include <boost/url/parse_query.hpp>
 #include <boost/url/pct_string_view.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 
 namespace warren {
 
@@ -50,6 +51,8 @@ std::optional<std::string> percent_decode(std::string_view text, Plus plus) {
   if (!encoded) return std::nullopt;
   return encoded->decode(options_for(plus));
 }
+
+bool is_unreserved(char c) { return urls::unreserved_chars(c); }
 
 std::string percent_encode(std::string_view text, bool (*keep)(char), Plus plus) {
   return urls::encode(

@@ -15,6 +15,8 @@ enum class Plus : bool { literal, space };
 
 /// Undoes %XX. Returns nothing for an escape that is cut off or malformed.
 std::optional<std::string> percent_decode(std::string_view text, Plus plus = Plus::literal);
+/// Letters, digits and "-._~", which no part of a URI needs to escape. Source: RFC 3986, 2.3.
+bool is_unreserved(char c);
 /// Escapes every byte for which `keep` returns false. '%' is always escaped.
 std::string percent_encode(std::string_view text, bool (*keep)(char), Plus plus = Plus::literal);
 

@@ -7,7 +7,7 @@
 build_packages=(
   g++ cmake ninja-build pkg-config ccache mold
   libboost1.81-dev libboost-url1.81-dev libboost-json1.81-dev
-  libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev
+  libabsl-dev libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev
   librocksdb-dev libssl-dev zlib1g-dev libnghttp2-dev libpcre2-dev libspdlog-dev libfmt-dev
   libzstd-dev libwslay-dev libcurl4-openssl-dev libldap-dev libjemalloc-dev libgtest-dev libgmock-dev
   ca-certificates python3 'nodejs!node' 'npm!npm'
@@ -29,6 +29,7 @@ python3 python3
 protoc protobuf-compiler
 grpc_cpp_plugin grpc-plugins
 boost/url.hpp boost-devel
+absl/strings/escaping.h abseil-cpp-devel
 grpcpp/grpcpp.h grpc-devel
 google/protobuf/message_lite.h protobuf-devel
 rocksdb/db.h rocksdb-devel

@@ -96,12 +96,7 @@ void read_resource_server(const OAuthLines& lines, ResourceServerSettings& serve
   if (!aliases.empty()) server.scope_aliases = scope_aliases_of(aliases);
 }
 
-std::string escaped_for_url(std::string_view text) {
-  return percent_encode(text, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '.' || c == '_' || c == '~';
-  });
-}
+std::string escaped_for_url(std::string_view text) { return percent_encode(text, is_unreserved); }
 
 std::string discovery_url_of(std::string_view issuer, const OAuthLines& lines) {
   if (issuer.empty()) return {};

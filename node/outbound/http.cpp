@@ -4,15 +4,6 @@
 
 namespace warren::outbound {
 
-namespace {
-
-bool is_unreserved(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-         c == '.' || c == '_' || c == '~';
-}
-
-}  // namespace
-
 std::string form_encoded(const FormFields& fields) {
   std::string out;
   for (const auto& [name, value] : fields) {

@@ -1,10 +1,10 @@
 #include "node/perf/amqp10_link.h"
 
-#include <cctype>
 #include <string>
 #include <utility>
 
 #include "base/field_table.h"
+#include "base/uri.h"
 #include "node/perf/load.h"
 #include "node/wire/amqp10/client/link_client.h"
 
@@ -14,20 +14,12 @@ namespace {
 Millis link_clock_ms() { return static_cast<Millis>(now_ns() / 1'000'000); }
 
 amqp10::LinkClient::Options link_options(const Options& o, bool publishes) {
-  constexpr std::string_view kHexDigits = "0123456789ABCDEF";
   amqp10::LinkClient::Options out;
   out.user = o.user;
   out.password = o.password;
   out.hostname = "vhost:" + o.vhost;
   out.container = "warren perf";
-  out.address = "/queues/";
-  for (const char c : o.queue) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (std::isalnum(byte) != 0)
-      out.address += c;
-    else
-      out.address += {'%', kHexDigits[byte >> 4U], kHexDigits[byte & 15U]};
-  }
+  out.address = "/queues/" + percent_encode(o.queue, is_unreserved);
   out.sends = publishes;
   out.settled = !publishes && o.auto_ack;
   return out;

@@ -24,9 +24,11 @@ TEST(Crc32c, KeepsItsValuesForShortAndLongInputs) {
   EXPECT_EQ(crc32c(0, bytes.substr(0, 5)), 0x9801E437u);
   EXPECT_EQ(crc32c(0, bytes.substr(0, 3079)), 0x42B5C803u);
   EXPECT_EQ(crc32c(0, bytes), 0x74ADE215u);
+  EXPECT_EQ(portable_crc32c(0, bytes), 0x74ADE215u);
+  EXPECT_EQ(portable_crc32c(0x9801E437u, bytes.substr(5)), 0x74ADE215u);
 }
 
-/// Long inputs use the CPU's CRC instruction in three lanes, and single bytes use a table.
+/// Long inputs use the CPU's CRC instruction in three lanes, and short ones in one.
 TEST(Crc32c, IsTheSameInOnePieceAndByteByByte) {
   std::mt19937 random(7);
   std::string bytes(10'000, '\0');

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/uri.h"
 
 namespace warren::amqp10 {
 namespace {
@@ -80,13 +81,7 @@ Result<Address> parse_address(std::string_view text) {
 }
 
 std::string queue_address(std::string_view queue) {
-  std::string out = "/queues/";
-  for (const char c : queue) {
-    const bool unreserved = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                            (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' || c == '~';
-    out += unreserved ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return out;
+  return "/queues/" + percent_encode(queue, is_unreserved);
 }
 
 }  // namespace warren::amqp10

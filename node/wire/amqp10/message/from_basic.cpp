@@ -212,10 +212,7 @@ std::optional<std::string> uuid_of_urn(std::string_view text) {
 }
 
 std::string encode_address_part(std::string_view name) {
-  return percent_encode(name, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '.' || c == '_' || c == '~';
-  });
+  return percent_encode(name, is_unreserved);
 }
 
 }  // namespace warren::amqp10
