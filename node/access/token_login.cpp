@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/plumbing/strings.h"
 #include "base/uri.h"
 #include "node/access/json_web_key.h"
 #include "node/access/rich_authorization.h"
@@ -23,11 +24,7 @@ constexpr std::size_t kExpandedScopeMax = 2048;  // three names of 255 bytes, pe
 std::string_view text_of(const json::string& text) { return {text.data(), text.size()}; }
 
 void add_words(std::string_view text, std::vector<std::string>& out) {
-  for (std::size_t at = 0; at < text.size();) {
-    const std::size_t end = std::min(text.find(' ', at), text.size());
-    if (end > at) out.emplace_back(text.substr(at, end - at));
-    at = end + 1;
-  }
+  for (std::string& word : split_words(text, " ")) out.push_back(std::move(word));
 }
 
 /// The texts of a list, or the words of a text; anything else holds none.

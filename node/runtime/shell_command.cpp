@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -18,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/strings.h"
 #include "base/text.h"
 
 namespace warren::server {
@@ -89,8 +89,7 @@ std::optional<std::string> await_child(pid_t child, ChildOutput& output, ChildOu
 }  // namespace
 
 bool is_secret_variable(std::string_view variable) {
-  std::string name(variable.substr(0, variable.find('=')));
-  std::ranges::transform(name, name.begin(), [](unsigned char c) { return std::toupper(c); });
+  const std::string name = to_upper(variable.substr(0, variable.find('=')));
   constexpr std::string_view kSigns[] = {"PASS",       "SECRET",  "COOKIE",     "TOKEN",
                                          "CREDENTIAL", "API_KEY", "ACCESS_KEY", "PRIVATE_KEY"};
   return std::ranges::any_of(

@@ -7,15 +7,11 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/plumbing/strings.h"
+
 namespace warren::config {
 
 namespace {
-
-std::string lower(std::string_view text) {
-  std::string out{text};
-  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return out;
-}
 
 /// Splits "50MB" into the number and the unit behind it.
 Result<std::pair<std::int64_t, std::string>> number_and_unit(std::string_view text,
@@ -66,38 +62,23 @@ std::string_view trim(std::string_view text) {
 
 std::vector<std::string> split_list(std::string_view text, char separator) {
   std::vector<std::string> out;
-  while (!text.empty()) {
-    const std::size_t cut = text.find(separator);
-    const std::string_view item = trim(text.substr(0, cut));
-    if (!item.empty()) out.emplace_back(item);
-    if (cut == std::string_view::npos) break;
-    text.remove_prefix(cut + 1);
-  }
+  for (const std::string_view item : split_text(text, separator))
+    if (!trim(item).empty()) out.emplace_back(trim(item));
   return out;
 }
 
 Result<std::int64_t> parse_integer(std::string_view text) {
-  text = trim(text);
-  std::int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size()) {
-    return make_error(Errc::invalid_argument, fmt::format("'{}' is not a whole number", text));
-  }
-  return value;
+  if (const auto value = number_from<std::int64_t>(trim(text))) return *value;
+  return make_error(Errc::invalid_argument, fmt::format("'{}' is not a whole number", trim(text)));
 }
 
 Result<double> parse_decimal(std::string_view text) {
-  text = trim(text);
-  double value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || !std::isfinite(value)) {
-    return make_error(Errc::invalid_argument, fmt::format("'{}' is not a number", text));
-  }
-  return value;
+  if (const auto value = number_from<double>(trim(text)); value && std::isfinite(*value)) return *value;
+  return make_error(Errc::invalid_argument, fmt::format("'{}' is not a number", trim(text)));
 }
 
 Result<bool> parse_flag(std::string_view text) {
-  const std::string word = lower(trim(text));
+  const std::string word = to_lower(trim(text));
   if (word == "true" || word == "on" || word == "yes") return true;
   if (word == "false" || word == "off" || word == "no") return false;
   return make_error(Errc::invalid_argument, fmt::format("'{}' is neither true nor false", text));
@@ -115,7 +96,7 @@ Result<std::int64_t> parse_size(std::string_view text) {
   auto split = number_and_unit(text, "a size in bytes, such as 50MB or 1GiB");
   if (!split) return split.error();
   const auto& [value, written] = split.value();
-  const std::string unit = lower(written);
+  const std::string unit = to_lower(written);
   if (unit.empty() || unit == "b") return value;
   const std::size_t power = std::string_view{"kmgtp"}.find(unit.front());
   const std::string_view rest = std::string_view{unit}.substr(1);
@@ -135,7 +116,7 @@ Result<std::int64_t> parse_duration(std::string_view text, std::string_view base
   auto split = number_and_unit(text, "a time, such as 60 or 500ms or 10m");
   if (!split) return split.error();
   const auto& [value, written] = split.value();
-  const std::string unit = lower(written.empty() ? std::string{base_unit} : written);
+  const std::string unit = to_lower(written.empty() ? std::string{base_unit} : written);
   std::int64_t factor_ms = 0;
   if (unit == "ms") factor_ms = 1;
   if (unit == "s") factor_ms = 1000;

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -19,9 +20,7 @@ namespace {
 constexpr Millis kProbeMs = 1'000;
 
 std::string join(const std::vector<std::string>& items) {
-  std::string out;
-  for (const std::string& item : items) out += (out.empty() ? "" : ", ") + item;
-  return out;
+  return fmt::to_string(fmt::join(items, ", "));
 }
 
 void print_host(const Context& context, const transport::ControlTarget& target, bool& answers) {

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdlib>
 
 #include "base/json_limits.h"
+#include "base/plumbing/strings.h"
 #include "node/ctl/invocation/suggest.h"
 #include "node/ctl/output/format.h"
 
@@ -135,16 +135,6 @@ Line read_line(unsigned scope, const std::vector<std::string>& words) {
   return line;
 }
 
-bool to_integer(const std::string& text, std::int64_t& value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
-bool to_number(const std::string& text, double& value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
 /// False when the value does not fit.
 bool set_global(const GlobalOption& global, const RawOption& option, Globals& to) {
   const std::string value = option.value.value_or("");
@@ -164,10 +154,10 @@ bool set_global(const GlobalOption& global, const RawOption& option, Globals& to
   if (name == "version") to.version = true;
   if (name == "legacy-output") to.legacy = true;
   if (name == "timeout") {
-    double seconds = 0;
     to.timeout_infinite = value == "infinity";
     if (to.timeout_infinite) return true;
-    if (!to_number(value, seconds) || seconds < 0 || seconds > 1e9) return false;
+    const double seconds = number_from<double>(value).value_or(-1);
+    if (seconds < 0 || seconds > 1e9) return false;
     to.timeout_s = seconds;
   }
   if (name == "formatter") {
@@ -179,14 +169,8 @@ bool set_global(const GlobalOption& global, const RawOption& option, Globals& to
 }
 
 json::array split_list(const std::string& text) {
-  json::array out;
-  std::size_t from = 0;
-  while (from <= text.size()) {
-    const std::size_t comma = std::min(text.find(',', from), text.size());
-    if (comma > from) out.emplace_back(text.substr(from, comma - from));
-    from = comma + 1;
-  }
-  return out;
+  const std::vector<std::string> words = split_words(text, ",");
+  return json::array(words.begin(), words.end());
 }
 
 bool set_option(const OptionSpec& spec, const RawOption& option, json::object& args) {
@@ -202,16 +186,14 @@ bool set_option(const OptionSpec& spec, const RawOption& option, json::object& a
       args.emplace(spec.key(), json::array()).first->value().as_array().emplace_back(value);
       return true;
     case Kind::integer: {
-      std::int64_t number = 0;
-      if (!to_integer(value, number)) return false;
-      args[spec.key()] = number;
-      return true;
+      const auto number = number_from<std::int64_t>(value);
+      if (number) args[spec.key()] = *number;
+      return number.has_value();
     }
     case Kind::number: {
-      double number = 0;
-      if (!to_number(value, number)) return false;
-      args[spec.key()] = number;
-      return true;
+      const auto number = number_from<double>(value);
+      if (number) args[spec.key()] = *number;
+      return number.has_value();
     }
   }
   return false;
@@ -266,12 +248,12 @@ std::optional<ParseFailure> set_argument(const ArgumentSpec& spec, const std::st
     args[spec.name + "_text"] = word;
     if (!error) args[spec.name] = std::move(value);
   } else {
-    std::int64_t number = 0;
-    if (!to_integer(word, number)) {
+    const auto number = number_from<std::int64_t>(word);
+    if (!number) {
       return ParseFailure{fmt::format("{} must be a whole number, not '{}'", spec.name, word), false,
                           true};
     }
-    args[spec.name] = number;
+    args[spec.name] = *number;
   }
   return std::nullopt;
 }

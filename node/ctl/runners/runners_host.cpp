@@ -6,6 +6,7 @@
 #include <ostream>
 
 #include "base/json_text.h"
+#include "base/plumbing/strings.h"
 #include "cluster/transport/sockets/resolver.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/format.h"
@@ -132,9 +133,7 @@ int run_os_env(Context& context, const Invocation& invocation) {
 }
 
 int run_cipher_suites(Context& context, const Invocation& invocation) {
-  std::string format = invocation.text("format");
-  std::transform(format.begin(), format.end(), format.begin(),
-                 [](unsigned char c) { return std::tolower(c); });
+  const std::string format = to_lower(invocation.text("format"));
   if (format == "erlang" || format == "map")
     return usage_error(
         context, invocation,

@@ -4,10 +4,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 #include <fstream>
 #include <istream>
 #include <optional>
@@ -18,6 +16,7 @@
 #include "base/json_text.h"
 #include "base/lenient_json.h"
 #include "base/plumbing/durable_file.h"
+#include "base/plumbing/strings.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/config/formats/text_file.h"
 #include "node/ctl/invocation/context.h"
@@ -57,17 +56,10 @@ int run_counted(Context& context, const Invocation& invocation, const std::strin
   return kExitOk;
 }
 
-bool as_number(const std::string& text, double& value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
 /// "1GB" stays text, "1000" becomes a number; the node knows the units.
 json::value size_value(const std::string& text) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error == std::errc() && end == text.data() + text.size()) return number;
-  return json::value(text);
+  const auto number = number_from<std::int64_t>(text);
+  return number ? json::value(*number) : json::value(text);
 }
 
 /// Definitions travel as JSON or as a term of Erlang's.
@@ -76,8 +68,7 @@ struct Format {
   std::string_view name() const { return erlang ? "Erlang term format" : "JSON"; }
 };
 std::optional<Format> format_of(const Invocation& invocation) {
-  std::string name = invocation.text("format");
-  std::transform(name.begin(), name.end(), name.begin(), [](unsigned char c) { return std::tolower(c); });
+  const std::string name = to_lower(invocation.text("format"));
   if (name.empty() || name == "json") return Format{false};
   if (name == "erlang") return Format{true};
   return std::nullopt;
@@ -216,15 +207,15 @@ int run_set_memory(Context& context, const Invocation& invocation) {
                            "Setting memory threshold on {node} to {amount} bytes ...",
                            std::move(args));
   }
-  double fraction = 0;
-  if (!amount.empty() || !as_number(value, fraction)) {
+  const auto fraction = number_from<double>(value);
+  if (!amount.empty() || !fraction) {
     return bad_argument(context, invocation, "The argument must be a number");
   }
-  if (fraction < 0 || fraction > 1) {
+  if (*fraction < 0 || *fraction > 1) {
     return bad_argument(context, invocation,
                         "The threshold should be a fraction between 0.0 and 1.0");
   }
-  args["relative"] = fraction;
+  args["relative"] = *fraction;
   return run_with_banner(context, invocation, "Setting memory threshold on {node} to {value} ...",
                          std::move(args));
 }
@@ -233,9 +224,9 @@ int run_set_disk(Context& context, const Invocation& invocation) {
   const std::string value = invocation.text("value");
   const std::string amount = invocation.text("amount");
   json::object args{{"timeout_ms", timeout_of(invocation)}};
-  double fraction = 0;
   if (value == "mem_relative") {
-    if (!as_number(amount, fraction) || fraction < 0) {
+    const double fraction = number_from<double>(amount).value_or(-1);
+    if (fraction < 0) {
       return bad_argument(context, invocation, "mem_relative needs a number");
     }
     args["mem_relative"] = fraction;

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <ostream>
 
+#include "base/plumbing/strings.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/show.h"
@@ -180,9 +181,7 @@ void put_resources(Page& page, const json::value& status, std::string_view unit)
 }
 
 std::string setting_unit(const Invocation& invocation) {
-  std::string unit = invocation.text("unit");
-  std::transform(unit.begin(), unit.end(), unit.begin(),
-                 [](unsigned char c) { return std::tolower(c); });
+  std::string unit = to_lower(invocation.text("unit"));
   return unit.empty() ? "gb" : unit;
 }
 

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "base/json_text.h"
+#include "base/plumbing/strings.h"
 #include "cluster/membership/readiness.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
@@ -148,7 +149,7 @@ void check_port_listener(const CallRef& call) {
 }
 
 void check_protocol_listener(const CallRef& call) {
-  std::string wanted = lower_case(call->at("protocol"));
+  std::string wanted = to_lower(call->at("protocol"));
   if (wanted == "amqp091" || wanted == "amqp0.9.1" || wanted == "amqp10" || wanted == "amqp1.0")
     wanted = "amqp";
   if (wanted == "amqps" || wanted == "mqtts" || wanted == "stomps") wanted.replace(wanted.size() - 1, 1, "/ssl");

@@ -1,12 +1,12 @@
 #include "node/http/handlers/stream_clients.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/strings.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -46,12 +46,7 @@ Call::Shape stream_client_shape(const CallRef& call, std::vector<std::string_vie
 /// Forms send numbers as texts.
 std::optional<std::int64_t> whole_number_of(const json::value& value) {
   if (value.is_int64()) return value.get_int64();
-  if (!value.is_string()) return std::nullopt;
-  const json::string& text = value.get_string();
-  std::int64_t number = 0;
-  const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (read.ec != std::errc() || read.ptr != text.data() + text.size()) return std::nullopt;
-  return number;
+  return value.is_string() ? number_from<std::int64_t>(value.get_string()) : std::nullopt;
 }
 
 /// The endings of the partitions' names, which are also their binding keys.

@@ -1,6 +1,7 @@
 // Virtual hosts, and limits of virtual hosts and users.
 
 #include "base/lenient_values.h"
+#include "base/plumbing/strings.h"
 #include "node/http/handlers/cluster_sums.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
@@ -57,14 +58,8 @@ void put_vhost(const CallRef& call) {
   if (!call->read_body(body)) return;
   const std::string name = call->at("name");
   if (const auto* tags = body.if_contains("tags"); tags != nullptr && tags->is_string()) {
-    json::array words;
-    std::string_view left(tags->as_string());
-    while (!left.empty()) {
-      const auto comma = left.find(',');
-      if (comma != 0) words.push_back(json::string(left.substr(0, comma)));
-      left = comma == std::string_view::npos ? std::string_view{} : left.substr(comma + 1);
-    }
-    body["tags"] = std::move(words);
+    const std::vector<std::string> words = split_words(tags->as_string(), ",");
+    body["tags"] = json::array(words.begin(), words.end());
   }
   if (body.contains("defaultqueuetype")) body["default_queue_type"] = body["defaultqueuetype"];
   body["name"] = name;

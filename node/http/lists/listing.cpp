@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 
 #include "base/json_text.h"
+#include "base/plumbing/strings.h"
 
 namespace warren::http {
 
@@ -18,16 +18,6 @@ constexpr std::size_t kPageDefault = 100;
 constexpr std::size_t kPageMax = 500;
 constexpr std::size_t kColumnsMax = 256;  // each is copied for every row
 constexpr std::size_t kPathParts = 16;    // no row is deeper
-
-std::vector<std::string> split(std::string_view text, char at, std::size_t parts) {
-  std::vector<std::string> out;
-  while (!text.empty() && out.size() < parts) {
-    const auto end = text.find(at);
-    if (end != 0) out.emplace_back(text.substr(0, end));
-    text = end == std::string_view::npos ? std::string_view{} : text.substr(end + 1);
-  }
-  return out;
-}
 
 void put_path(json::object& out, const Path& path, const json::value& value) {
   json::object* at = &out;
@@ -43,9 +33,8 @@ void put_path(json::object& out, const Path& path, const json::value& value) {
 Result<std::size_t> number_of(const Request& request, const char* name, std::size_t otherwise) {
   const std::string text = request.parameter(name);
   if (text.empty()) return otherwise;
-  std::size_t value = 0;
-  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (ec != std::errc{} || end != text.data() + text.size() || value == 0)
+  const std::size_t value = number_from<std::size_t>(text).value_or(0);
+  if (value == 0)
     return make_error(Errc::invalid_argument, std::string(name) + " must be a number above 0");
   return value;
 }
@@ -58,7 +47,11 @@ std::string_view text_of(const json::object& row, std::string_view column) {
 
 }  // namespace
 
-Path path_of(std::string_view dotted) { return split(dotted, '.', kPathParts); }
+Path path_of(std::string_view dotted) {
+  Path path = split_words(dotted, ".");
+  if (path.size() > kPathParts) path.resize(kPathParts);
+  return path;
+}
 
 const json::value* find_path(const json::object& row, const Path& path) {
   const json::object* at = &row;
@@ -81,8 +74,7 @@ SortKey sort_key(const json::value* value) {
 
 Result<ListQuery> ListQuery::read(const Request& request) {
   ListQuery query;
-  for (const auto& column :
-       split(request.parameter("columns"), ',', std::numeric_limits<std::size_t>::max()))
+  for (const auto& column : split_words(request.parameter("columns"), ","))
     if (auto path = path_of(column); !path.empty()) query.columns.push_back(std::move(path));
   if (query.columns.size() > kColumnsMax)
     return make_error(Errc::invalid_argument, "columns may have at most 256 names");

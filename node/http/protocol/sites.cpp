@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/plumbing/strings.h"
+
 namespace warren::http {
 
 namespace {
@@ -9,7 +11,7 @@ namespace {
 /// "https://host:port" without the scheme.
 std::string host_of(std::string_view origin) {
   const auto scheme = origin.find("://");
-  return scheme == std::string_view::npos ? std::string() : lower_case(origin.substr(scheme + 3));
+  return scheme == std::string_view::npos ? std::string() : to_lower(origin.substr(scheme + 3));
 }
 
 bool names(const std::vector<std::string>& origins, std::string_view origin) {
@@ -24,12 +26,12 @@ bool own_page(const Request& request) {
   const std::string host = host_of(request.origin);
   // A page cannot add X-Forwarded-Host without a CORS preflight.
   const std::string_view forwarded(request.forwarded_host);
-  return !host.empty() && (host == lower_case(request.host) ||
-                           host == lower_case(forwarded.substr(0, forwarded.find(','))));
+  return !host.empty() && (host == to_lower(request.host) ||
+                           host == to_lower(forwarded.substr(0, forwarded.find(','))));
 }
 
 bool is_json(const Request& request) {
-  std::string type = lower_case(request.content_type.substr(0, request.content_type.find(';')));
+  std::string type = to_lower(request.content_type.substr(0, request.content_type.find(';')));
   while (!type.empty() && type.back() == ' ') type.pop_back();
   return type == "application/json";
 }

@@ -3,9 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <string_view>
 #include <utility>
+
+#include "base/plumbing/strings.h"
 
 namespace warren::logins {
 
@@ -22,23 +23,12 @@ struct Verdict {
   std::vector<std::string> words;
 };
 
-std::vector<std::string> lower_case_words(std::string text) {
-  std::ranges::transform(text, text.begin(), [](unsigned char c) { return std::tolower(c); });
-  std::vector<std::string> words;
-  for (std::size_t at = text.find_first_not_of(kWhiteSpace); at != std::string::npos;) {
-    const std::size_t end = text.find_first_of(kWhiteSpace, at);
-    words.push_back(text.substr(at, end - at));
-    at = text.find_first_not_of(kWhiteSpace, end);
-  }
-  return words;
-}
-
 /// No error quotes the body, because an error page may repeat the request with its password.
 Result<Verdict> verdict_of(Result<outbound::HttpResponse> answer) {
   if (!answer) return answer.error();
   if (answer->status != 200 && answer->status != 201)
     return make_error(Errc::unavailable, fmt::format("the status is {}", answer->status));
-  std::vector<std::string> words = lower_case_words(std::move(answer->body));
+  std::vector<std::string> words = split_words(to_lower(answer->body), kWhiteSpace);
   if (words.empty() || (words.front() != "allow" && words.front() != "deny"))
     return make_error(Errc::unavailable, "the answer is neither allow nor deny");
   const bool allowed = words.front() == "allow";

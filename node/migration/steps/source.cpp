@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 
+#include "base/plumbing/strings.h"
 #include "base/uri.h"
 
 namespace warren::migration {
@@ -20,9 +20,7 @@ constexpr Protocol kProtocols[] = {
 
 /// 0 if the text is no port.
 std::uint16_t port_of(std::string_view text) {
-  std::uint16_t port = 0;
-  const char* const end = text.data() + text.size();
-  return std::from_chars(text.data(), end, port).ptr == end ? port : 0;
+  return number_from<std::uint16_t>(text).value_or(0);
 }
 
 std::string url_of(std::string_view protocol, bool tls, std::string_view host, std::uint64_t port) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "base/plumbing/strings.h"
 #include "node/broker/delivery_headers.h"
 #include "node/message/conversion.h"
 #include "node/protocols/stomp/headers.h"
@@ -59,7 +60,7 @@ OrRefusal<Consumers::Request> Consumers::read_request() const {
   }
   request.prefetch = caller_.broker().options().default_prefetch;
   if (const std::string* text = frame.find("prefetch-count")) {
-    const auto count = parse_number(*text);
+    const auto count = number_from<std::uint64_t>(*text);
     if (!count || *count > UINT16_MAX)
       return invalid_header("prefetch-count", "a number from 0 to 65535");
     request.prefetch = static_cast<std::uint32_t>(*count);
@@ -209,9 +210,10 @@ void Consumers::settle(broker::Settle how) {
          fmt::format("\"{}\" must include the \"{}\" header\n", frame.command, header)});
   const std::string middle = fmt::format("{0}{1}{0}", kIdSeparator, connection_.session_id());
   const std::size_t at = id->rfind(middle);
-  const auto tag = at == std::string::npos
-                       ? std::nullopt
-                       : parse_number(std::string_view(*id).substr(at + middle.size()));
+  const auto tag =
+      at == std::string::npos
+          ? std::nullopt
+          : number_from<std::uint64_t>(std::string_view(*id).substr(at + middle.size()));
   if (!tag)
     return connection_.refuse(
         {"Invalid header",

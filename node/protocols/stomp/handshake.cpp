@@ -6,6 +6,8 @@
 #include <optional>
 #include <vector>
 
+#include "base/plumbing/strings.h"
+
 namespace warren::stomp {
 namespace {
 
@@ -18,7 +20,7 @@ std::optional<HeartBeats> heart_beats_of(std::string_view text) {
   std::vector<Millis> intervals;
   for (std::string_view part : split(text, ',')) {
     while (part.starts_with(' ')) part.remove_prefix(1);
-    const auto number = parse_number(part);
+    const auto number = number_from<std::uint64_t>(part);
     if (!number) return std::nullopt;
     intervals.push_back(static_cast<Millis>(std::min(*number, kLongest)));
   }

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 #include <utility>
 
+#include "base/plumbing/strings.h"
 #include "node/protocols/stomp/destination.h"
 
 namespace warren::stomp {
@@ -62,14 +62,6 @@ constexpr std::array kTextArguments{"x-queue-type",
                                     "x-dead-letter-routing-key",
                                     "x-dead-letter-strategy"};
 
-std::optional<std::int64_t> parse_integer(std::string_view text) {
-  std::int64_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto [at, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || at != end) return std::nullopt;
-  return number;
-}
-
 /// Returns nothing for the types that STOMP leaves out.
 std::optional<std::string> header_text(const FieldValue& value) {
   if (const auto text = value.as_string()) return std::string(*text);
@@ -83,7 +75,7 @@ OrRefusal<FieldValue> stream_offset_of(std::string_view text) {
   const std::size_t equals = text.find('=');
   if (equals == std::string_view::npos) return FieldValue(std::string(text));  // such as "first"
   const std::string_view kind = text.substr(0, equals);
-  const auto number = parse_integer(text.substr(equals + 1));
+  const auto number = number_from<std::int64_t>(text.substr(equals + 1));
   if (number && *number >= 0 && kind == "offset") return FieldValue(*number);
   if (number && *number >= 0 && kind == "timestamp")
     return FieldValue(FieldTimestamp{static_cast<std::uint64_t>(*number)});
@@ -113,11 +105,11 @@ OrRefusal<BasicProperties> properties_of(const Frame& frame) {
     } else if (name == "persistent") {
       if (flag_of(frame, name, false)) properties.delivery_mode = 2;
     } else if (name == "priority") {
-      const auto number = parse_number(value);
+      const auto number = number_from<std::uint64_t>(value);
       if (!number || *number > UINT8_MAX) return invalid_header(name, "a number from 0 to 255");
       properties.priority = static_cast<std::uint8_t>(*number);
     } else if (name == "timestamp") {
-      properties.timestamp = parse_number(value);
+      properties.timestamp = number_from<std::uint64_t>(value);
       if (!properties.timestamp) return invalid_header(name, "a number of seconds");
     } else if (name.size() > kShortStringMax) {
       return Refusal{"Invalid header", "The name of a header has at most 255 bytes.\n"};
@@ -157,7 +149,7 @@ OrRefusal<FieldTable> queue_arguments_of(const Frame& frame) {
   for (const char* name : kNumberArguments) {
     const std::string* text = frame.find(name);
     if (text == nullptr) continue;
-    const auto number = parse_integer(*text);
+    const auto number = number_from<std::int64_t>(*text);
     if (!number) return invalid_header(name, "a number");
     arguments.set(name, FieldValue(*number));
   }
@@ -169,7 +161,7 @@ OrRefusal<FieldTable> queue_arguments_of(const Frame& frame) {
 OrRefusal<FieldTable> consumer_arguments_of(const Frame& frame) {
   FieldTable arguments;
   if (const std::string* text = frame.find("x-priority")) {
-    const auto number = parse_integer(*text);
+    const auto number = number_from<std::int64_t>(*text);
     if (!number) return invalid_header("x-priority", "a number");
     arguments.set("x-priority", FieldValue(*number));
   }

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/encoding.h"
+#include "base/plumbing/strings.h"
 
 namespace warren::standby {
 namespace {
@@ -28,9 +29,7 @@ std::string credential_text(std::string_view key) {
 }
 
 Result<std::string> key_of_credential(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  text = text.substr(0, text.find_last_not_of(kSpace) + 1);
+  text = trim_ascii(text);
   if (!text.starts_with(kCredentialPrefix))
     return make_error(Errc::invalid_argument,
                       "this is not a standby credential; 'rabbitmqctl standby credential' on the "

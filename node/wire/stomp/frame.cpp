@@ -1,7 +1,8 @@
 #include "node/wire/stomp/frame.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/plumbing/strings.h"
 
 namespace warren::stomp {
 namespace {
@@ -37,14 +38,6 @@ std::optional<Version> negotiate(std::string_view accepted) {
       if (one == version_name(version)) best = std::max(best.value_or(version), version);
   }
   return best;
-}
-
-std::optional<std::uint64_t> parse_number(std::string_view text) {
-  std::uint64_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto [at, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || at != end) return std::nullopt;
-  return number;
 }
 
 std::vector<std::string_view> split(std::string_view text, char separator) {
@@ -89,7 +82,7 @@ std::size_t frame_size(std::string_view output) {
   std::uint64_t body = 0;  // a server's frame without a length has no body
   if (const std::size_t at = output.substr(0, blank).find(kLength); at != std::string_view::npos) {
     const std::string_view rest = output.substr(at + kLength.size());
-    body = parse_number(rest.substr(0, rest.find('\n'))).value_or(0);
+    body = number_from<std::uint64_t>(rest.substr(0, rest.find('\n'))).value_or(0);
   }
   const std::size_t size =
       blank + 2 + std::min<std::uint64_t>(body, output.size()) + kFrameEnd.size();

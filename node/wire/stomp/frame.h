@@ -19,8 +19,6 @@ const char* version_name(Version version);
 /// The highest version in a comma-separated `accept-version` list that this server speaks.
 std::optional<Version> negotiate(std::string_view accepted);
 
-/// A decimal number that consists of digits only.
-std::optional<std::uint64_t> parse_number(std::string_view text);
 /// The parts of `text` between the separators, including empty ones.
 std::vector<std::string_view> split(std::string_view text, char separator);
 

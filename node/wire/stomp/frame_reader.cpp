@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/plumbing/strings.h"
+
 namespace warren::stomp {
 namespace {
 
@@ -109,7 +111,7 @@ Result<void> FrameReader::end_head(const Frame& frame) {
   length_.reset();
   const std::string* text = frame.find("content-length");
   if (text == nullptr) return {};
-  const auto length = parse_number(*text);
+  const auto length = number_from<std::uint64_t>(*text);
   if (!length) return malformed_frame("content-length is not a number of bytes");
   if (*length > frame_max_ - head_bytes_) return too_large();
   length_ = *length;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/plumbing/strings.h"
 #include "base/text.h"
 
 namespace warren::amqp10 {
@@ -84,9 +85,7 @@ std::optional<SqlToken> take_name(std::string_view& text) {
   if (size + 1 < text.size() && text[size] == '.' && is_sql_letter(text[size + 1]))
     size = end_of_run(text, size + 1, is_sql_name_part);
   const std::string name(take_front(text, size));
-  std::string upper = name;
-  for (char& c : upper)
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
+  const std::string upper = to_upper(name);
   if (std::ranges::count(kSqlKeywords, upper) == 0) return SqlToken{TokenKind::name, name};
   if (upper != name) return std::nullopt;
   return SqlToken{TokenKind::word, name};
