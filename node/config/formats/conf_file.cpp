@@ -95,7 +95,6 @@ Result<std::string> multi_line_value(std::string_view& text, int& number, const 
 
 Result<ConfText> parse_conf(std::string_view text, const std::string& file, const EnvView& env) {
   ConfText out;
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   int number = 0;
   while (!text.empty()) {
     ++number;

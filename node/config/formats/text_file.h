@@ -9,8 +9,8 @@
 
 namespace warren::config {
 
-/// Removes a byte order mark, converts UTF-16 to UTF-8, and turns lone carriage returns into
-/// newlines.
+/// Decodes UTF-16 or UTF-8 as the byte order mark says, and otherwise as UTF-8. Removes the mark,
+/// and turns lone carriage returns into newlines.
 /// Errors: invalid_argument for invalid UTF-16 or NUL bytes.
 Result<std::string> plain_text(std::string_view bytes);
 

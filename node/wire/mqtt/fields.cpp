@@ -1,25 +1,14 @@
 #include "node/wire/mqtt/fields.h"
 
-#include <array>
+#include "base/text.h"
 
 namespace warren::mqtt {
 
 bool valid_string(std::string_view text) {
-  for (std::size_t at = 0; at < text.size();) {
-    const auto first = static_cast<std::uint8_t>(text[at++]);
-    if (first == 0) return false;
-    if (first < 0x80) continue;
-    if (first < 0xC2 || first > 0xF4) return false;
-    const std::size_t more = first < 0xE0 ? 1 : first < 0xF0 ? 2 : 3;
-    if (more > text.size() - at) return false;
-    std::uint32_t code = first & (0x3FU >> more);
-    for (const char byte : text.substr(at, more)) {
-      if ((byte & 0xC0) != 0x80) return false;
-      code = code << 6 | (static_cast<std::uint8_t>(byte) & 0x3FU);
-    }
-    at += more;
-    constexpr std::array<std::uint32_t, 4> kLeast{0, 0x80, 0x800, 0x10000};
-    if (code < kLeast[more] || code > 0x10FFFF || (code >= 0xD800 && code <= 0xDFFF)) return false;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (static_cast<std::int8_t>(text[at]) > 0) continue;
+    const std::string_view rest = text.substr(at);
+    return rest.find('\0') == std::string_view::npos && is_utf8(rest);
   }
   return true;
 }

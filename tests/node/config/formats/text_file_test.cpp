@@ -21,7 +21,9 @@ TEST(TextFileTest, ReadsWhatEditorsOfAllSystemsSave) {
   EXPECT_EQ(*plain_text("\xEF\xBB\xBF" + text), text);
   for (const bool big : {false, true}) {
     EXPECT_EQ(*plain_text(utf16(text, big)), text);
-    EXPECT_EQ(*plain_text(utf16(text, big).substr(2)), text) << "without the mark";
+    const auto unmarked = plain_text(utf16(text, big).substr(2));
+    ASSERT_FALSE(unmarked);
+    EXPECT_NE(unmarked.error().text.find("UTF-16 without a byte order mark"), std::string::npos);
   }
   EXPECT_EQ(*plain_text("a = 1\rb = 2\r"), "a = 1\nb = 2\n") << "old Macs";
   EXPECT_EQ(*plain_text("a = 1\r\nb = 2\r\n"), "a = 1\r\nb = 2\r\n");
