@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/plumbing/json_reader.h"
 #include "base/result.h"
 #include "cluster/metadata/catalogue.h"
 
@@ -44,14 +45,9 @@ class ClusterAccess : public Clock {
 /// there are no commands.
 void commit_all(ClusterAccess& env, std::vector<metadata::Command> commands, Done done);
 
-// A field that is missing or has another type counts as 0, false or empty.
-std::uint64_t number_in(const json::object& object, std::string_view key);
-bool flag_in(const json::object& object, std::string_view key);
-std::string text_in(const json::object& object, std::string_view key);
-std::vector<std::string> texts_in(const json::object& object, std::string_view key);
-const json::array& array_in(const json::object& object, std::string_view key);
-const json::object& object_in(const json::object& object, std::string_view key);
-const json::object& object_of(const json::value& value);
+using warren::array_in, warren::flag_in, warren::number_in, warren::object_in, warren::object_of,
+    warren::text_in, warren::texts_in;
+
 json::array to_json_array(const std::vector<std::string>& texts);
 
 /// Describes a failure with the fields `error`, `text` and `cause`.

@@ -28,7 +28,7 @@ Record stored_record(const metadata::Catalogue& catalogue) {
   for (std::size_t i = 0; i < kPhaseNames.size(); ++i)
     if (text_in(note, "phase") == kPhaseNames[i]) record.phase = static_cast<Phase>(i);
   record.id = number_in(note, "id");
-  record.began_ms = static_cast<Millis>(number_in(note, "began_ms"));
+  record.began_ms = integer_in(note, "began_ms");
   record.imported = flag_in(note, "imported");
   record.forced = flag_in(note, "forced");
   record.gradual = flag_in(note, "gradual");

@@ -199,7 +199,7 @@ class SessionMerge {
     if (has_stand_in() || (has_mqtt_proxy(estate_) && has_chosen_expiry))
       expiry_ms = kUsualExpiryMs;
     if (!has_stand_in() && has_mqtt_proxy(estate_) && old_.model != nullptr) {
-      expiry_ms = static_cast<std::int64_t>(number_in(old_.model->arguments, "x-expires"));
+      expiry_ms = integer_in(old_.model->arguments, "x-expires");
       is_quorum = old_.model->type == "quorum";
     }
     FieldTable arguments;

@@ -31,7 +31,7 @@ struct History {
   std::string properties;  ///< without the delivery count; empty if they are unchanged
 };
 
-std::int64_t integer_in(const FieldTable& table, std::string_view name) {
+std::int64_t integer_header(const FieldTable& table, std::string_view name) {
   const FieldValue* value = table.find(name);
   return value == nullptr ? 0 : value->as_int().value_or(0);
 }
@@ -41,8 +41,8 @@ Millis time_of_last_death(const FieldValue& deaths) {
   const FieldArray* entries = deaths.as_array();
   const FieldTable* last =
       entries == nullptr || entries->empty() ? nullptr : entries->front().as_table();
-  if (last == nullptr || integer_in(*last, "count") != 1) return 0;
-  return (std::clamp<std::int64_t>(integer_in(*last, "time"), 0, UINT32_MAX) + 1) * 1000;
+  if (last == nullptr || integer_header(*last, "count") != 1) return 0;
+  return (std::clamp<std::int64_t>(integer_header(*last, "time"), 0, UINT32_MAX) + 1) * 1000;
 }
 
 bool has_history(std::string_view headers) {
@@ -84,12 +84,12 @@ History history_of(const shovel::Incoming& message, const ArrivalRules& rules) {
   const FieldValue* deaths = headers.find(kDeaths);
   history.dead_lettered = deaths != nullptr;
   history.arrived_ms =
-      deaths != nullptr ? time_of_last_death(*deaths) : integer_in(headers, kArrivalStamp);
+      deaths != nullptr ? time_of_last_death(*deaths) : integer_header(headers, kArrivalStamp);
   if (restore_exchanges_of_deaths(headers))
     history.properties = amqp::encode_properties(properties);
   if (!rules.counts_deliveries || !message.redelivered) return history;
   history.deliveries = static_cast<std::uint32_t>(
-      std::clamp<std::int64_t>(integer_in(headers, kDeliveryCount), 0, INT32_MAX));
+      std::clamp<std::int64_t>(integer_header(headers, kDeliveryCount), 0, INT32_MAX));
   if (headers.erase(kDeliveryCount)) history.properties = amqp::encode_properties(properties);
   return history;
 }

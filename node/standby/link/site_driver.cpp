@@ -250,8 +250,8 @@ void SiteDriver::take_progress(const json::object& progress) {
   if (leads_ || number_in(progress, "revision") != site().revision) return;
   leaders_progress_ = progress;
   leader_heard_at_ = env_.steady_ms();
-  complete_until_ms_ = static_cast<std::int64_t>(number_in(progress, "complete_until_ms"));
-  current_until_ms_ = static_cast<std::int64_t>(number_in(progress, "current_until_ms"));
+  complete_until_ms_ = integer_in(progress, "complete_until_ms");
+  current_until_ms_ = integer_in(progress, "current_until_ms");
 }
 
 // ---- the operator's commands --------------------------------------------------------------------

@@ -14,8 +14,7 @@ StandbyList::Entry& StandbyList::put(const std::string& id, const boost::json::o
                                             [](const auto& one) { return one.second.heard_at; }));
   Entry& entry = entries_[id];
   entry.lag_ms.reset();
-  if (report.contains("lag_ms"))
-    entry.lag_ms = static_cast<Millis>(standby::number_in(report, "lag_ms"));
+  if (report.contains("lag_ms")) entry.lag_ms = integer_in(report, "lag_ms");
   entry.lag_messages.reset();
   if (report.contains("lag_messages"))
     entry.lag_messages = standby::number_in(report, "lag_messages");
