@@ -74,7 +74,7 @@ Controls read_controls(const metadata::Catalogue& catalogue) {
 
 std::optional<std::uint64_t> read_rate(const metadata::Catalogue& catalogue) {
   const boost::json::value stored = stored_value(catalogue, "rate");
-  const std::uint64_t rate = number_in(&stored);
+  const std::uint64_t rate = natural_of(stored);
   return rate < kLeastRate || rate > kMostRate ? std::nullopt : std::optional(rate);
 }
 

@@ -11,14 +11,6 @@
 
 namespace warren::balancing {
 
-/// Returns 0 for null, and for anything but a natural number.
-inline std::uint64_t number_in(const boost::json::value* value) {
-  if (value == nullptr) return 0;
-  if (const std::int64_t* number = value->if_int64())
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(*number, 0));
-  return value->is_uint64() ? value->get_uint64() : 0;
-}
-
 /// A field that is missing or has another type reads as empty, so a later release can append
 /// fields. The value must outlive the row.
 class JsonRow {
@@ -27,7 +19,7 @@ class JsonRow {
       : fields_(value == nullptr ? nullptr : value->if_array()) {}
 
   bool has_more() const { return fields_ != nullptr && next_ < fields_->size(); }
-  std::uint64_t number() { return number_in(take()); }
+  std::uint64_t number() { return has_more() ? natural_of(*take()) : 0; }
   /// A number that is small enough to be added to others.
   std::uint64_t amount() { return std::min(number(), placement::DiscSpace::kUnknown); }
   bool flag() {

@@ -99,7 +99,7 @@ json::object to_json(const Request& request) {
 }
 
 Request request_from_json(const json::object& object) {
-  if (const json::value* after = object.if_contains("queues_after")) return {number_in(after)};
+  if (const json::value* after = object.if_contains("queues_after")) return {natural_of(*after)};
   Request request;
   request.advice = read_list(JsonRow(object.if_contains("advice")), [](JsonRow row) {
     return NodeAdvice{row.number(), row.amount(), row.flag(), row.flag()};
@@ -134,11 +134,11 @@ Result<Report> report_from_json(const json::value& value) {
     return MoveProgress{row.number(), row.choice(MoveProgress::State::failed), row.amount()};
   };
   return Report{{disc.amount(), disc.amount(), disc.amount()},
-                number_in(object->if_contains("plan_requests")),
+                number_in(object, "plan_requests"),
                 read_list(JsonRow(object->if_contains("moves")), progress),
                 read_list(JsonRow(object->if_contains("queues")), read_queue),
-                number_in(object->if_contains("next_page")),
-                number_in(object->if_contains("activity"))};
+                number_in(object, "next_page"),
+                number_in(object, "activity")};
 }
 
 }  // namespace warren::balancing

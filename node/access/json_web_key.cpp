@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/plumbing/json_reader.h"
 
 namespace warren::access {
 
@@ -26,14 +27,9 @@ using KeyNumber = std::unique_ptr<BIGNUM, decltype(&BN_free)>;
 /// A larger modulus would hold up the event loop.
 constexpr std::size_t kModulusBytesMax = 8192 / 8 + 1;
 
-std::string key_member(const boost::json::object& key, const char* name) {
-  const auto* found = key.if_contains(name);
-  return found != nullptr && found->is_string() ? std::string(found->get_string()) : std::string();
-}
-
 /// Some issuers use padding or the standard alphabet. The result is empty for any other text.
 std::string decoded_member(const boost::json::object& key, const char* name) {
-  std::string text = key_member(key, name);
+  std::string text = text_in(key, name);
   std::erase(text, '=');
   std::replace(text.begin(), text.end(), '+', '-');
   std::replace(text.begin(), text.end(), '/', '_');
@@ -75,7 +71,7 @@ PublicKey rsa_web_key(const boost::json::object& key) {
 }
 
 PublicKey elliptic_web_key(const boost::json::object& key) {
-  const std::string curve = key_member(key, "crv");
+  const std::string curve = text_in(key, "crv");
   const std::size_t size = curve == "P-256" ? 32 : curve == "P-384" ? 48 : 66;
   std::string point = "\x04";  // the uncompressed form
   for (const char* name : {"x", "y"}) {
@@ -96,7 +92,7 @@ PublicKey elliptic_web_key(const boost::json::object& key) {
 }
 
 PublicKey edwards_web_key(const boost::json::object& key) {
-  const std::string curve = key_member(key, "crv"), point = decoded_member(key, "x");
+  const std::string curve = text_in(key, "crv"), point = decoded_member(key, "x");
   if (curve != "Ed25519" && curve != "Ed448") return nullptr;
   return {EVP_PKEY_new_raw_public_key(curve == "Ed448" ? EVP_PKEY_ED448 : EVP_PKEY_ED25519, nullptr,
                                       key_bytes(point), point.size()),
@@ -119,9 +115,9 @@ PublicKey certified_web_key(const boost::json::value& chain) {
 }  // namespace
 
 Result<SigningKey> read_web_key(const boost::json::object& key) {
-  const std::string type = key_member(key, "kty");
+  const std::string type = text_in(key, "kty");
   if (type == "oct") return SigningKey::from_secret(decoded_member(key, "k"));
-  if (type == "MAC") return SigningKey::from_secret(key_member(key, "value"));
+  if (type == "MAC") return SigningKey::from_secret(text_in(key, "value"));
   if (type != "RSA" && type != "EC" && type != "OKP")
     return make_error(Errc::invalid_argument, "its type (kty) is not RSA, EC, OKP, oct or MAC");
   PublicKey made;
@@ -132,7 +128,7 @@ Result<SigningKey> read_web_key(const boost::json::object& key) {
   else if (const auto* chain = key.if_contains("x5c"))
     made = certified_web_key(*chain);
   else if (key.contains("value"))
-    return SigningKey::from_pem(key_member(key, "value"));
+    return SigningKey::from_pem(text_in(key, "value"));
   ERR_clear_error();
   if (!made) return make_error(Errc::invalid_argument, "it is not a valid key of the type " + type);
   return SigningKey::from_public_key(std::move(made));

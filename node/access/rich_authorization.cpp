@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/access/scopes.h"
 
 namespace warren::access {
@@ -78,9 +79,8 @@ void add_scopes_of_detail(const boost::json::object& detail, std::string_view re
 std::vector<std::string> scopes_of_details(const boost::json::object& claims, std::string_view type,
                                            std::string_view resource_server_id) {
   std::vector<std::string> out;
-  const auto* details = claims.if_contains("authorization_details");
-  if (type.empty() || details == nullptr || !details->is_array()) return out;
-  for (const auto& one : details->get_array())
+  if (type.empty()) return out;
+  for (const auto& one : array_in(claims, "authorization_details"))
     if (const auto* detail = one.if_object())
       if (detail_texts(*detail, "type") == std::vector{type})
         add_scopes_of_detail(*detail, resource_server_id, out);

@@ -6,6 +6,7 @@
 
 #include "base/error_cause.h"
 #include "base/memory/answer_charge.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_damage.h"
 #include "node/control/admin_mqtt_state.h"
@@ -45,13 +46,9 @@ std::int64_t AdminCall::number(std::string_view key, std::int64_t fallback) cons
 }
 
 std::vector<std::string> AdminCall::vhosts() const {
-  std::vector<std::string> out;
-  if (const auto* some = args.if_contains("vhosts"); some != nullptr && some->is_array()) {
-    for (const auto& name : some->get_array())
-      if (name.is_string()) out.emplace_back(name.get_string());
-    return out;
-  }
+  if (value_in(args, "vhosts").is_array()) return texts_in(args, "vhosts");
   if (!flag("all_vhosts")) return {vhost()};
+  std::vector<std::string> out;
   for (const auto& [name, vhost] : broker().catalogue().vhosts()) out.push_back(name);
   return out;
 }

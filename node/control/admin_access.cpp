@@ -2,6 +2,7 @@
 
 #include "base/error_cause.h"
 #include "base/lenient_values.h"
+#include "base/plumbing/json_reader.h"
 #include "node/access/passwords.h"
 #include "node/broker/attribution.h"
 #include "node/broker/quotas/limit_usage.h"
@@ -38,14 +39,6 @@ const metadata::UserDef* user_of(AdminCall& call) {
   const auto* user = call.broker().catalogue().find_user(name);
   if (user == nullptr) call.sink->fail(Errc::not_found, fmt::format("User \"{}\" does not exist", name), Cause::no_such_user);
   return user;
-}
-
-std::vector<std::string> texts(AdminCall& call, std::string_view key) {
-  std::vector<std::string> out;
-  if (const auto* value = call.args.if_contains(key); value != nullptr && value->is_array())
-    for (const auto& item : value->as_array())
-      if (item.is_string()) out.emplace_back(item.as_string());
-  return out;
 }
 
 Result<std::string> hashed(AdminCall& call, const std::string& algorithm, const std::string& user,
@@ -95,7 +88,7 @@ void put_user(AdminCall& call) {
   metadata::UserDef user;
   if (const auto* found = call.broker().catalogue().find_user(call.text("username"))) user = *found;
   user.name = call.text("username");
-  user.tags = texts(call, "tags");
+  user.tags = texts_in(call.args, "tags");
   for (std::string_view left = call.args.contains("tags") && call.args.at("tags").is_string()
                                    ? std::string_view(call.args.at("tags").as_string()) : "";
        !left.empty();) {
@@ -157,7 +150,7 @@ void set_user_tags(AdminCall& call) {
   const auto* found = user_of(call);
   if (found == nullptr) return;
   metadata::UserDef user = *found;
-  user.tags = texts(call, "tags");
+  user.tags = texts_in(call.args, "tags");
   apply(call, metadata::PutUser{std::move(user), false});
 }
 
@@ -272,7 +265,7 @@ void change_vhost(AdminCall& call, const std::string& name,
 
 void read_vhost_metadata(AdminCall& call, metadata::VhostDef& def) {
   if (call.args.contains("description")) def.description = call.text("description");
-  if (call.args.contains("tags")) def.tags = texts(call, "tags");
+  if (call.args.contains("tags")) def.tags = texts_in(call.args, "tags");
   if (call.args.contains("default_queue_type")) def.default_queue_type = call.text("default_queue_type");
 }
 

@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/placement/recovery_plan.h"
 #include "node/access/patterns.h"
 #include "node/app/app.h"
@@ -31,14 +32,6 @@ constexpr std::size_t kLooks = 200;  // replicas examined in one step
 constexpr Millis kPause = 1;
 constexpr std::size_t kAwaited = 1'000;
 
-/// Reads a count from another node's JSON. A missing value or one of another type counts as 0.
-std::uint64_t count_of(const json::object& row, std::string_view key) {
-  const json::value* value = row.if_contains(key);
-  return value != nullptr && value->is_int64() && value->get_int64() > 0
-             ? static_cast<std::uint64_t>(value->get_int64())
-             : 0;
-}
-
 json::value number(std::uint64_t value) { return static_cast<std::int64_t>(value); }
 
 json::value number_or_null(std::optional<std::uint64_t> value) {
@@ -46,9 +39,8 @@ json::value number_or_null(std::optional<std::uint64_t> value) {
 }
 
 std::optional<std::uint64_t> messages_of_copy(const json::object& row) {
-  const json::value* value = row.if_contains("messages");
-  if (value == nullptr || value->is_null()) return std::nullopt;
-  return count_of(row, "messages");
+  return value_in(row, "messages").is_null() ? std::nullopt
+                                             : std::optional(number_in(row, "messages"));
 }
 
 bool of_a_node(const AdminCall& call) {
@@ -125,8 +117,8 @@ Result<void> take_copy_over(const AdminCall& call, QueueUid uid, raft::LogEnd en
 
 void member_recover_copy(AdminCall& call) {
   if (!of_a_node(call)) return;
-  const auto done = take_copy_over(call, count_of(call.args, "uid"),
-                                   {count_of(call.args, "term"), count_of(call.args, "index")});
+  const auto done = take_copy_over(call, number_in(call.args, "uid"),
+                                   {number_in(call.args, "term"), number_in(call.args, "index")});
   done ? call.sink->done(json::object{}) : call.sink->fail(done.error());
 }
 
@@ -164,13 +156,14 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
     answered_.insert(one.node_name);
     for (const json::object& row : one.answer->rows) {
       const json::value* lost = row.if_contains("lost");
-      (*reports_)[count_of(row, "uid")].push_back({one.node_name,
-                                                   {count_of(row, "term"), count_of(row, "index")},
-                                                   count_of(row, "committed"),
-                                                   messages_of_copy(row),
-                                                   count_of(row, "voters"),
-                                                   count_of(row, "gone"),
-                                                   lost != nullptr && *lost == true});
+      (*reports_)[number_in(row, "uid")].push_back(
+          {one.node_name,
+           {number_in(row, "term"), number_in(row, "index")},
+           number_in(row, "committed"),
+           messages_of_copy(row),
+           number_in(row, "voters"),
+           number_in(row, "gone"),
+           lost != nullptr && *lost == true});
     }
   }
 
@@ -308,11 +301,7 @@ void force_boot_losses(AdminCall& call) {
   const App* app = call.node.member_app();
   if (app == nullptr || app->group() == nullptr)
     return call.sink->fail(Errc::unavailable, "the broker on this node is stopped");
-  std::vector<std::string> staying;
-  if (const json::value* list = call.args.if_contains("staying");
-      list != nullptr && list->is_array())
-    for (const json::value& id : list->get_array())
-      if (id.is_string()) staying.emplace_back(id.get_string());
+  std::vector<std::string> staying = texts_in(call.args, "staying");
   for (const auto* queue :
        membership::queues_lost(app->broker().catalogue(), member_numbers(staying)))
     if (!call.sink->row(queue_name_row(*queue)))

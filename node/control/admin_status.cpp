@@ -154,11 +154,7 @@ std::optional<std::int64_t> bytes_of(const json::value* value) {
 }
 
 std::optional<double> share_of(const json::value* value) {
-  if (value == nullptr) return std::nullopt;
-  if (value->is_double()) return value->as_double();
-  if (value->is_int64()) return static_cast<double>(value->as_int64());
-  if (value->is_uint64()) return static_cast<double>(value->as_uint64());
-  return std::nullopt;
+  return value != nullptr && value->is_number() ? std::optional(value->to_number<double>()) : std::nullopt;
 }
 
 void set_memory_limit(AdminCall& call) {

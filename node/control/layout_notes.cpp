@@ -7,22 +7,16 @@
 #include <string_view>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 
 namespace warren::server {
 
 namespace {
 
-std::vector<std::string> nodes_under(const boost::json::object& object, std::string_view key) {
-  std::vector<std::string> nodes;
-  if (const boost::json::value* list = object.if_contains(key))
-    for (const boost::json::value& node : list->as_array()) nodes.emplace_back(node.as_string());
-  return nodes;
-}
-
 std::string note_on_zone(const boost::json::array& zones, const std::string& node) {
   for (const boost::json::value& zone : zones) {
-    std::vector<std::string> nodes = nodes_under(zone.as_object(), "nodes");
+    std::vector<std::string> nodes = texts_in(zone.as_object(), "nodes");
     if (std::erase(nodes, node) == 0) continue;
     return fmt::format("Zone: {}{}{}", transport::text_arg(zone.as_object(), "name"),
                        nodes.empty() ? "" : ", together with ", fmt::join(nodes, ", "));
@@ -32,11 +26,11 @@ std::string note_on_zone(const boost::json::array& zones, const std::string& nod
 
 std::vector<std::string> notes_on_witness(const boost::json::object& status,
                                           const std::string& node) {
-  const std::vector<std::string> witnesses = nodes_under(status, "witness_nodes");
+  const std::vector<std::string> witnesses = texts_in(status, "witness_nodes");
   if (witnesses.empty()) return {};
   const std::string& witness = witnesses.front();
-  const bool runs = std::ranges::count(nodes_under(status, "running_nodes"), witness) != 0;
-  const std::vector<std::string> out = nodes_under(status, "out_of_sync_nodes");
+  const bool runs = std::ranges::count(texts_in(status, "running_nodes"), witness) != 0;
+  const std::vector<std::string> out = texts_in(status, "out_of_sync_nodes");
   return {fmt::format("Witness: {} ({}); {}", witness, runs ? "running" : "down",
                       out.empty() ? "all data nodes are in sync"
                                   : fmt::format("out of sync: {}", fmt::join(out, ", "))),

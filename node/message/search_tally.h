@@ -4,6 +4,8 @@
 #include <boost/json.hpp>
 #include <cstdint>
 
+#include "base/plumbing/json_reader.h"
+
 namespace warren {
 
 struct SearchTally {
@@ -15,16 +17,11 @@ struct SearchTally {
   bool is_counted{true};
 
   void add(const boost::json::object& result) {
-    const auto number = [](const boost::json::value* value) {
-      boost::system::error_code none;
-      return value == nullptr ? 0 : value->to_number<std::uint64_t>(none);
-    };
     is_counted = is_counted && result.contains("examined");
-    examined += number(result.if_contains("examined"));
-    left = number(result.if_contains("left"));
-    if (const auto* reasons = result.if_contains("unread"); reasons && reasons->is_object())
-      for (const auto& [reason, count] : reasons->get_object())
-        unread[reason] = number(unread.if_contains(reason)) + number(&count);
+    examined += number_in(result, "examined");
+    left = number_in(result, "left");
+    for (const auto& [reason, count] : object_in(result, "unread"))
+      unread[reason] = number_in(unread, reason) + natural_of(count);
   }
 };
 

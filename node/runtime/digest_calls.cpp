@@ -7,6 +7,7 @@
 #include <ctime>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/app/data_repair.h"
 #include "node/queues/logs/digest_exchange.h"
 #include "node/queues/logs/group_members.h"
@@ -37,11 +38,7 @@ constexpr std::array<DigestCall, 4> kDigestCalls{{{"queues", "digests", 2'000},
 NumberList number_list_in(const json::value& list) {
   NumberList numbers;
   if (!list.is_array()) return numbers;
-  for (const json::value& value : list.get_array()) {
-    boost::system::error_code wrong;
-    const auto number = value.to_number<std::uint64_t>(wrong);
-    numbers.push_back(wrong ? 0 : number);
-  }
+  for (const json::value& value : list.get_array()) numbers.push_back(natural_of(value));
   return numbers;
 }
 

@@ -7,6 +7,7 @@
 #include <ctime>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "base/regular_file.h"
 #include "node/outbound/curl_client.h"
 
@@ -85,16 +86,10 @@ Result<std::vector<std::string>> hosts_of_endpoints(std::string_view text,
     return make_error(Errc::io, "Kubernetes' answer is not an Endpoints object");
   const char* field = settings.by_ip ? "ip" : "hostname";
   std::vector<std::string> hosts;
-  const json::value* subsets = endpoints->if_contains("subsets");
-  if (subsets == nullptr || !subsets->is_array()) return hosts;
-  for (const json::value& subset : subsets->get_array()) {
+  for (const json::value& subset : array_in(endpoints, "subsets")) {
     for (const char* group : {"addresses", "notReadyAddresses"}) {
-      const json::value* addresses =
-          subset.is_object() ? subset.get_object().if_contains(group) : nullptr;
-      if (addresses == nullptr || !addresses->is_array()) continue;
-      for (const json::value& address : addresses->get_array()) {
-        const json::value* host =
-            address.is_object() ? address.get_object().if_contains(field) : nullptr;
+      for (const json::value& address : array_in(subset, group)) {
+        const json::value* host = member_in(address, field);
         // The pods of a Deployment have no host name in an endpoint. The pod's name is used
         // instead.
         if (host == nullptr && settings.by_pod_name)

@@ -6,21 +6,13 @@
 #include <string_view>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
+
 namespace warren::server {
 
 namespace json = boost::json;
 
 namespace {
-
-/// 0 for a value that is missing, negative or no integer.
-std::uint64_t counter_at(const json::object& object, std::string_view name) {
-  const auto* value = object.if_contains(name);
-  if (value == nullptr) return 0;
-  if (value->is_uint64()) return value->get_uint64();
-  return value->is_int64() && value->get_int64() > 0
-             ? static_cast<std::uint64_t>(value->get_int64())
-             : 0;
-}
 
 bool has_sample(const json::object& point) {
   const auto* sample = point.if_contains("sample");
@@ -36,9 +28,9 @@ json::array sum_samples(const json::array& a, const json::array& b) {
     if (one == nullptr && other == nullptr) continue;
     json::object sum = one == nullptr ? *other : *one;
     if (one != nullptr && other != nullptr &&
-        counter_at(*one, "timestamp") == counter_at(*other, "timestamp")) {
+        number_in(*one, "timestamp") == number_in(*other, "timestamp")) {
       const bool known = has_sample(*one) && has_sample(*other);
-      sum["sample"] = known ? json::value(counter_at(*one, "sample") + counter_at(*other, "sample"))
+      sum["sample"] = known ? json::value(number_in(*one, "sample") + number_in(*other, "sample"))
                             : json::value();
     }
     out.push_back(std::move(sum));
@@ -59,7 +51,7 @@ void add_counters(json::object& sums, const json::object& more) {
     } else if (value.is_double()) {
       sum = value.get_double() + (sum.is_double() ? sum.get_double() : 0.0);
     } else if (value.is_number()) {
-      sum = counter_at(sums, name) + counter_at(more, name);
+      sum = number_in(sums, name) + number_in(more, name);
     }
     if (sums[name].is_null()) sums.erase(name);
   }

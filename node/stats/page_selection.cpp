@@ -1,8 +1,8 @@
 #include "node/stats/page_selection.h"
 
-#include <algorithm>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 
 namespace warren::server {
@@ -13,28 +13,19 @@ namespace {
 
 constexpr std::size_t kCandidateBytes = 512;
 
-const json::object* nested_object(const json::object& outer, std::string_view key) {
-  const json::value* value = outer.if_contains(key);
-  return value == nullptr ? nullptr : value->if_object();
-}
-
-std::size_t row_count_arg(const json::object& args, std::string_view key) {
-  return static_cast<std::size_t>(std::max<std::int64_t>(0, transport::number_arg(args, key, 0)));
-}
-
 }  // namespace
 
 std::optional<OmittedRows> OmittedRows::from_row(const json::object& row) {
-  const json::object* counts = nested_object(row, "omitted");
+  const json::object* counts = value_in(row, "omitted").if_object();
   if (counts == nullptr) return std::nullopt;
-  return OmittedRows{row_count_arg(*counts, "total"), row_count_arg(*counts, "matching"),
-                     row_count_arg(*counts, "skipped")};
+  return OmittedRows{number_in(*counts, "total"), number_in(*counts, "matching"),
+                     number_in(*counts, "skipped")};
 }
 
 PageSelection::PageSelection(const json::object& args, std::string member, AnswerCharge charge)
     : member_(std::move(member)), charge_(std::move(charge)) {
   using transport::flag_arg, transport::text_arg;
-  const json::object* select = nested_object(args, "select");
+  const json::object* select = value_in(args, "select").if_object();
   if (select == nullptr) return;
   if (const auto* vhosts = select->if_contains("vhosts"); vhosts != nullptr && vhosts->is_array()) {
     auto& names = vhosts_.emplace();
@@ -47,9 +38,9 @@ PageSelection::PageSelection(const json::object& args, std::string member, Answe
   sort_column_ = text_arg(*select, "sort");
   is_reversed_ = flag_arg(*select, "reverse");
   wants_keys_ = flag_arg(*select, "keys_only");
-  limit_ = row_count_arg(*select, "limit");
-  if (const json::object* skips = nested_object(*select, "skip"))
-    skip_ = row_count_arg(*skips, member_);
+  limit_ = number_in(*select, "limit");
+  if (const json::object* skips = value_in(*select, "skip").if_object())
+    skip_ = number_in(*skips, member_);
   ranking_ = std::make_unique<Ranking<MakeRow>>(skip_ + limit_, is_reversed_);
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/error_cause.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/async_call.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "cluster/transport/sockets/tls.h"
@@ -171,8 +172,7 @@ void DialAttempt::ask_for_port(const std::shared_ptr<Session>& session) {
                if (!call.answer && call.answer.error().code != Errc::not_found)
                  return self->fail(call.answer.error());
                const auto* result = call.answer ? call.answer->result.if_object() : nullptr;
-               const auto* port = result != nullptr ? result->if_contains("port") : nullptr;
-               const auto told = port != nullptr && port->is_int64() ? port->get_int64() : 0;
+               const auto told = integer_in(result, "port");
                if (told <= 0 || told > UINT16_MAX || told == self->candidate_.at.port)
                  return self->finish({absent, DialFailure::other_node});
                self->finish({absent, DialFailure::stranger, static_cast<std::uint16_t>(told)});

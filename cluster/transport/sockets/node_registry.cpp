@@ -13,6 +13,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/auth/cookie.h"
 
 namespace warren::transport {
@@ -78,10 +79,8 @@ std::string serialise(const NodeEntry& entry) {
 }
 
 std::uint16_t port_of(const boost::json::object& from, const char* key) {
-  const auto* value = from.if_contains(key);
-  if (value == nullptr || !value->is_int64()) return 0;
-  const std::int64_t port = value->get_int64();
-  return port > 0 && port <= 65535 ? static_cast<std::uint16_t>(port) : 0;
+  const std::uint64_t port = number_in(from, key);
+  return port <= 65535 ? static_cast<std::uint16_t>(port) : 0;
 }
 
 std::optional<NodeEntry> parse(const std::string& text) {
@@ -90,16 +89,10 @@ std::optional<NodeEntry> parse(const std::string& text) {
   if (error || !value.is_object()) return std::nullopt;
   const auto& from = value.get_object();
   NodeEntry entry;
-  if (const auto* name = from.if_contains("name"); name != nullptr && name->is_string()) {
-    entry.name = std::string(name->get_string());
-  }
-  if (const auto* file = from.if_contains("cookie_file"); file != nullptr && file->is_string()) {
-    entry.cookie_file = std::string(file->get_string());
-  }
-  if (const auto* pid = from.if_contains("pid"); pid != nullptr && pid->is_int64())
-    entry.pid = pid->get_int64();
-  if (const auto* address = from.if_contains("address"); address != nullptr && address->is_string())
-    entry.address = std::string(address->get_string());
+  entry.name = text_in(from, "name");
+  entry.cookie_file = text_in(from, "cookie_file");
+  entry.pid = integer_in(from, "pid");
+  entry.address = text_in(from, "address");
   entry.port = port_of(from, "port");
   entry.amqp_port = port_of(from, "amqp_port");
   if (entry.name.empty() || entry.port == 0) return std::nullopt;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/plumbing/hashes.h"
+#include "base/plumbing/json_reader.h"
 #include "node/broker/definitions/json_values.h"
 
 namespace warren::broker {
@@ -22,11 +23,8 @@ std::optional<LastBackup> last_backup(const metadata::Catalogue& catalogue) {
   for (const metadata::ParameterDef& parameter : catalogue.parameters()) {
     if (!parameter.vhost.empty() || parameter.name != kLastBackupParameter) continue;
     const auto value = parse_json(parameter.value);
-    if (!value || !value->is_object()) break;
-    const auto number = [&value](std::string_view key) -> std::int64_t {
-      const boost::json::value* field = value->get_object().if_contains(key);
-      return field != nullptr && field->is_int64() ? field->get_int64() : 0;
-    };
+    if (!value) break;
+    const auto number = [&value](std::string_view key) { return integer_in(*value, key); };
     if (number("began_ms") <= 0) break;
     return LastBackup{number("began_ms"), number("ended_ms"), number("messages"), number("bytes")};
   }

@@ -1,6 +1,7 @@
 #include "node/broker/definitions/protected_shovels.h"
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/shovel/definition.h"
 
 namespace warren::broker {
@@ -10,8 +11,7 @@ bool is_protected_shovel(const metadata::Catalogue& catalogue, std::string_view 
   for (const metadata::ParameterDef& one : catalogue.parameters()) {
     if (one.component != shovel::kComponent || one.vhost != vhost || one.name != name) continue;
     const boost::json::value value = parsed_json(one.value);
-    const auto* internal = value.is_object() ? value.get_object().if_contains("internal") : nullptr;
-    return internal != nullptr && internal->is_bool() && internal->get_bool();
+    return flag_in(value, "internal");
   }
   return false;
 }

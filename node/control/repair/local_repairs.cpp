@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/app/app.h"
 #include "node/app/data_repair.h"
 #include "node/control/admin_damage.h"
@@ -37,10 +38,6 @@ struct LocalRepairs {
   }
 };
 
-const boost::json::value* loss_member(const boost::json::value* object, std::string_view key) {
-  return object != nullptr && object->is_object() ? object->get_object().if_contains(key) : nullptr;
-}
-
 /// A copy that does not decide is listed too, or a queue would be missed while its leader changes.
 void list_damaged_queue(LocalRepairs& work, const metadata::QueueDef& def,
                         const queue_logs::RepairPlan& plan) {
@@ -59,7 +56,7 @@ void list_damaged_queue(LocalRepairs& work, const metadata::QueueDef& def,
 void survey_queue(LocalRepairs& work, const metadata::QueueDef& def) {
   const AdminCall& call = work.call;
   const auto* agreed = call.args.if_contains("tokens");
-  const auto* token = loss_member(loss_member(agreed, call.node.settings().node_name), def.name);
+  const auto* token = member_in(member_in(agreed, call.node.settings().node_name), def.name);
   if (agreed != nullptr && (token == nullptr || !token->is_string())) return;
   auto plan = call.app->group()->repair().queues().plan(def);
   if (!plan) return;

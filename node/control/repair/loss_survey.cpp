@@ -4,20 +4,16 @@
 #include <boost/json/value.hpp>
 #include <utility>
 
-namespace warren::server {
+#include "base/plumbing/json_reader.h"
 
-std::string loss_cell(const boost::json::object& row, std::string_view column) {
-  const auto* value = row.if_contains(column);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
-}
+namespace warren::server {
 
 void LossSurvey::add(const std::string& node, const LossRows& rows) {
   for (boost::json::object row : rows) {
-    Queue report{
-        node, Standing::ready, loss_cell(row, "token"), row.erase(kConflictColumn) != 0, {}};
+    Queue report{node, Standing::ready, text_in(row, "token"), row.erase(kConflictColumn) != 0, {}};
     if (report.token.empty()) report.standing = Standing::blocked;
     if (row.erase(kFollowsColumn) != 0) report.standing = Standing::follows;
-    Queue& queue = queues_[loss_cell(row, "name")];
+    Queue& queue = queues_[text_in(row, "name")];
     if (queue.rows.empty() || report.standing > queue.standing) queue = std::move(report);
     if (queue.node == node) queue.rows.push_back(std::move(row));
   }

@@ -21,8 +21,6 @@ inline constexpr std::string_view kDeletedResult = "the queue was deleted",
                                   kUncertainResult = "lost, or repaired from another copy";
 
 LossRows with_result(LossRows rows, std::string_view result);
-/// The text in a column; empty if the row has none.
-std::string loss_cell(const boost::json::object& row, std::string_view column);
 
 /// Nodes answer at different times, so a queue may have two leaders in their answers, or none.
 /// Invariant: each queue that any node reports is listed once, with the rows of a single node.

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "node/app/app.h"
 #include "node/control/admin_damage.h"
 #include "node/control/await_leaders.h"
@@ -89,7 +90,7 @@ void report_repair(const AgreedRepair& repair) {
   std::size_t repaired = 0, damaged = 0;
   for (const auto& [name, rows] : repair.results) {
     for (const boost::json::object& row : rows) call.sink->row(row);
-    const std::string result = loss_cell(rows.front(), "result");
+    const std::string result = text_in(rows.front(), "result");
     if (result == kDeletedResult) continue;
     if (result != "lost" && result != kUncertainResult) {
       ++damaged;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/walk.h"
 #include "node/control/admin_values.h"
 #include "node/control/views/explanation.h"
@@ -17,18 +18,6 @@ namespace {
 
 namespace json = boost::json;
 using WaitRows = std::vector<json::object>;
-
-std::string text_of_wait(const json::object& row, std::string_view column) {
-  const json::value* value = row.if_contains(column);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
-}
-
-std::uint64_t number_of_wait(const json::object& row, std::string_view column) {
-  const json::value* value = row.if_contains(column);
-  if (value != nullptr && value->is_uint64()) return value->get_uint64();
-  const bool is_number = value != nullptr && value->is_int64() && value->get_int64() > 0;
-  return is_number ? static_cast<std::uint64_t>(value->get_int64()) : 0;
-}
 
 /// Gathers the rows of the method `publisher_waits` on this node.
 class WaitSurvey {
@@ -59,7 +48,7 @@ class WaitSurvey {
     if (text.empty() && !is_named) return;
     const std::string& key = is_named ? client.name() : text;
     if (const auto known = rows_.find(key); known != rows_.end()) {
-      known->second["count"] = number_of_wait(known->second, "count") + 1;
+      known->second["count"] = number_in(known->second, "count") + 1;
     } else if (rows_.size() < kRowsMax) {
       rows_[key] = {{"node", call.node.settings().node_name},
                     {"name", client.name()},
@@ -130,13 +119,12 @@ void answer_for_connections(const AdminCall& call, const WaitRows& rows,
                     silent.empty() ? "" : "; " + silent.front() + " cannot be asked"));
   Explanation explanation;
   for (const json::object& row : rows) {
-    const bool waits = !text_of_wait(row, "wait_reason").empty();
+    const bool waits = !text_in(row, "wait_reason").empty();
     explanation.add_line(fmt::format(
         "connection '{}' of user '{}' in vhost '{}' on {}: {}, holds {} KiB{}",
-        text_of_wait(row, "name"), text_of_wait(row, "user"), text_of_wait(row, "vhost"),
-        text_of_wait(row, "node"), text_of_wait(row, "state"), number_of_wait(row, "memory") / 1024,
-        waits ? "" : "; no problem found"));
-    if (waits) explanation.add_reason("its publishes wait: " + text_of_wait(row, "wait_text"));
+        text_in(row, "name"), text_in(row, "user"), text_in(row, "vhost"), text_in(row, "node"),
+        text_in(row, "state"), number_in(row, "memory") / 1024, waits ? "" : "; no problem found"));
+    if (waits) explanation.add_reason("its publishes wait: " + text_in(row, "wait_text"));
   }
   call.sink->done(explanation.to_json());
 }
@@ -156,13 +144,12 @@ void gather_waits(const AdminCall& call,
     std::vector<WaitFacts> waits;
     for (const json::object& row : rows) {
       // A queue reports its own hold, and the alarms, with more details.
-      const std::string reason = text_of_wait(row, "wait_reason");
+      const std::string reason = text_in(row, "wait_reason");
       if (reason == broker::name_of(broker::WaitReason::alarm) ||
           reason == broker::name_of(broker::WaitReason::held_queue))
         continue;
-      waits.push_back(
-          {text_of_wait(row, "node"), text_of_wait(row, "wait_text"), number_of_wait(row, "count"),
-           fmt::format("user '{}' on {}", text_of_wait(row, "user"), text_of_wait(row, "name"))});
+      waits.push_back({text_in(row, "node"), text_in(row, "wait_text"), number_in(row, "count"),
+                       fmt::format("user '{}' on {}", text_in(row, "user"), text_in(row, "name"))});
     }
     then(call, std::move(waits));
   });

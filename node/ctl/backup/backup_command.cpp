@@ -10,6 +10,7 @@
 #include <ostream>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "node/backup/files.h"
 #include "node/backup/selection.h"
 #include "node/ctl/backup/create.h"
@@ -105,11 +106,6 @@ std::optional<std::string> option_of(const Invocation& invocation, std::string_v
   return invocation.text(key);
 }
 
-std::int64_t pace_of(const Invocation& invocation, std::int64_t otherwise) {
-  const json::value* given = invocation.args.if_contains("pace");
-  return given != nullptr && given->is_int64() ? given->get_int64() : otherwise;
-}
-
 json::object audit_fields(const Invocation& invocation, const std::string& backup_id) {
   std::error_code ignored;
   const std::string file = invocation.text("file");
@@ -161,7 +157,7 @@ int run_backup(Context& context, const Invocation& invocation) {
       return refuse(fmt::format("'backup {}' has no option --{}.", name, option.name));
   if (invocation.text("file").empty() || option_of(invocation, "data_dir") == "")
     return refuse("the name of the file or directory is empty.");
-  if (const std::int64_t pace = pace_of(invocation, 100); pace < 1 || pace > 100)
+  if (const std::int64_t pace = integer_in(invocation.args, "pace", 100); pace < 1 || pace > 100)
     return bad_argument(context, invocation, "--pace is a percentage from 1 to 100");
   if (invocation.flag("dry_run") && name != "restore") {  // as for other commands
     if (!invocation.globals.quiet && !invocation.globals.silent)

@@ -15,7 +15,6 @@ namespace warren::ctl {
 int run_backup(Context& context, const Invocation& invocation);
 
 std::optional<std::string> option_of(const Invocation& invocation, std::string_view key);
-std::int64_t pace_of(const Invocation& invocation, std::int64_t otherwise);
 /// The arguments that name a backup and its selection in the audit log.
 json::object audit_fields(const Invocation& invocation, const std::string& backup_id);
 

@@ -7,6 +7,7 @@
 #include <ostream>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/backup/files.h"
 #include "node/backup/json_fields.h"
 #include "node/ctl/backup/backup_command.h"
@@ -56,7 +57,7 @@ int create_from_cluster(Context& context, const Invocation& invocation,
   progress.note(fmt::format("Backing up cluster {} through node {} ...",
                             backup::text_field(catalogue->facts, "cluster_name"), context.node));
   backup::BackupWriter writer([&file](std::string_view bytes) { return file.write(bytes); });
-  Pace pace(context.world, pace_of(invocation, kDefaultBackupPace));
+  Pace pace(context.world, integer_in(invocation.args, "pace", kDefaultBackupPace));
   ClusterReader reader(link, writer, progress, pace,
                        {selection, invocation.flag("skip_unavailable")});
   Result<> written = reader.run(id, *catalogue);
@@ -109,7 +110,7 @@ int create_from_store(Context& context, const Invocation& invocation,
     if (auto written = file.write({into.data(), got}); !written) return written.error();
     return got;
   });
-  Pace pace(context.world, pace_of(invocation, 100));
+  Pace pace(context.world, integer_in(invocation.args, "pace", 100));
   const auto summary = backup::read_backup(frames, [&](const backup::BackupSummary& so_far) {
     progress.count("Saved", so_far.messages, so_far.body_bytes, 0);
     pace.rest();

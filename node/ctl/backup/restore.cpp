@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/backup/files.h"
@@ -440,7 +441,7 @@ Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& fr
     }
   }
   progress_.note(fmt::format("Loading {} ...", count_text(total - loaded_before_, "message")));
-  Pace pace(context_.world, pace_of(invocation_, 100));
+  Pace pace(context_.world, integer_in(invocation_.args, "pace", 100));
   SlicePrefetch prefetch(file, frames, std::move(wanted));
   for (auto part = parts.begin(); part != parts.end();) {
     const auto slices = prefetch.next();

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/ctl/backup/progress.h"
 #include "node/ctl/invocation/context.h"
@@ -14,13 +15,9 @@
 namespace warren::ctl {
 namespace {
 
-std::uint64_t balancing_figure(const json::value& object, std::string_view key) {
-  return static_cast<std::uint64_t>(number_at(object, key));
-}
-
 /// Returns "" for a size that is not known.
 std::string balancing_size(const json::value& object, std::string_view key) {
-  return find_at(object, key) == nullptr ? "" : size_text(balancing_figure(object, key));
+  return find_at(object, key) == nullptr ? "" : size_text(number_in(object, key));
 }
 
 std::string balancing_words(const json::value& object, std::string_view key) {
@@ -39,12 +36,12 @@ void show_balancing_summary(std::ostream& out, const json::value& status) {
     out << "The nodes are not evened out now, because " << obstacle << ".\n";
   for (const json::value& problem : items_at(status, "problems"))
     out << "Problem: " << one_line(plain_text(problem)) << "\n";
-  if (const std::uint64_t moves = balancing_figure(status, "moves_left"); moves != 0)
+  if (const std::uint64_t moves = number_in(status, "moves_left"); moves != 0)
     out << fmt::format("Left: {}, {}\n", count_text(moves, "move"),
                        balancing_size(status, "bytes_left"));
-  if (const std::uint64_t end = balancing_figure(status, "expected_end_ms"); end != 0)
+  if (const std::uint64_t end = number_in(status, "expected_end_ms"); end != 0)
     out << fmt::format("Expected end: {} (in {} s)\n", utc_text(end),
-                       (end - balancing_figure(status, "now_ms")) / 1000);
+                       (end - number_in(status, "now_ms")) / 1000);
   const bool is_default = text_at(status, "rate_is_default") == "true";
   out << fmt::format("Rate: {}/s from each node ({})\n", balancing_size(status, "rate"),
                      is_default ? "warren.rebuild_rate" : "set_balancing_rate");
@@ -76,7 +73,7 @@ json::object balancing_hold_cells(const json::value& hold) {
   return {{"Held", balancing_words(hold, "kind")},
           {"Virtual host", text_at(hold, "vhost")},
           {"Name", text_at(hold, "name")},
-          {"Until", utc_text(balancing_figure(hold, "until_ms"))}};
+          {"Until", utc_text(number_in(hold, "until_ms"))}};
 }
 
 /// The keys of a row's cells are the table's columns.

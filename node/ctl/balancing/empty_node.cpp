@@ -7,6 +7,7 @@
 #include <ostream>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/ctl/backup/progress.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/runners/show.h"
@@ -86,11 +87,10 @@ class EmptyingWatch {
       return "some queues are changing, or need a node that is away" +
              (obstacle.empty() || number_at(row, "waiting_copies") == 0 ? "" : "; " + obstacle);
     }
-    return fmt::format(
-        "{} and {} left, about {} s",
-        count_text(static_cast<std::uint64_t>(number_at(status, "moves_left")), "move"),
-        size_text(static_cast<std::uint64_t>(number_at(status, "bytes_left"))),
-        (number_at(status, "expected_end_ms") - number_at(status, "now_ms")) / 1000);
+    return fmt::format("{} and {} left, about {} s",
+                       count_text(number_in(status, "moves_left"), "move"),
+                       size_text(number_in(status, "bytes_left")),
+                       (number_at(status, "expected_end_ms") - number_at(status, "now_ms")) / 1000);
   }
 
   void show(const std::string& progress) {
@@ -126,7 +126,7 @@ int run_empty_node(Context& context, const Invocation& invocation) {
   if (!cancels && !invocation.flag("no_wait")) {
     const auto row = watch.wait();
     if (!row) return print_error(context, invocation, row.error());
-    const auto surplus = static_cast<std::uint64_t>(number_at(*row, "surplus_copies"));
+    const auto surplus = number_in(*row, "surplus_copies");
     result["state"] = "empty";
     result["surplus_copies"] = surplus;
     text = "is empty: its replicated queues can do without it.";

@@ -7,6 +7,7 @@
 
 #include "base/error_cause.h"
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/help.h"
@@ -36,10 +37,7 @@ std::string Invocation::text(std::string_view key) const {
   return value == nullptr || value->is_null() ? std::string() : value_text(*value);
 }
 
-bool Invocation::flag(std::string_view key) const {
-  const json::value* value = args.if_contains(key);
-  return value != nullptr && value->is_bool() && value->get_bool();
-}
+bool Invocation::flag(std::string_view key) const { return flag_in(args, key); }
 
 bool Invocation::machine() const {
   return globals.formatter == "json" || globals.formatter == "json_stream" ||
@@ -165,11 +163,8 @@ Outcome ask_method(Context& context, const Invocation& invocation, const std::st
   }
   print_own_banner(context, invocation);
   if (const json::object* object = result->if_object()) {
-    if (const json::value* warnings = object->if_contains("warnings");
-        warnings != nullptr && warnings->is_array()) {
-      for (const json::value& warning : warnings->get_array())
-        context.world.err << "Warning: " << one_line(value_text(warning)) << "\n";
-    }
+    for (const json::value& warning : array_in(object, "warnings"))
+    context.world.err << "Warning: " << one_line(value_text(warning)) << "\n";
     // Rows in JSON carry their own marks, and scripts often parse both streams as one.
     if (const json::value* warning = object->if_contains("table_warning");
         warning != nullptr && !invocation.globals.formatter.starts_with("json"))

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <ostream>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/diagnostics.h"
@@ -60,10 +61,8 @@ std::uint16_t ask_port(transport::ControlClient& client, const std::string& node
                        Millis deadline_ms) {
   const auto answer = client.call("locate_node", {{"name", node}}, {}, deadline_ms);
   if (!answer || !answer->is_object()) return 0;
-  const json::value* port = answer->get_object().if_contains("port");
-  if (port == nullptr || !port->is_int64() || port->get_int64() <= 0 || port->get_int64() > 65535)
-    return 0;
-  return static_cast<std::uint16_t>(port->get_int64());
+  const std::uint64_t port = number_in(*answer, "port");
+  return port <= 65535 ? static_cast<std::uint16_t>(port) : 0;
 }
 
 struct Link {

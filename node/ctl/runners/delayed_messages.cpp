@@ -4,6 +4,7 @@
 
 #include <ostream>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/format.h"
@@ -20,10 +21,7 @@ std::string delayed_figures(const json::value& report) {
                      total == 1 ? "message" : "messages");
 }
 
-bool lacks_an_answer(const json::value& report) {
-  const json::value* uncertain = find_at(report, "uncertain");
-  return uncertain != nullptr && *uncertain == true;
-}
+bool lacks_an_answer(const json::value& report) { return flag_in(report, "uncertain"); }
 
 /// One line for each part of the request that came too late.
 std::string delayed_shortfalls(const json::value& report) {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <regex>
 
+#include "base/plumbing/json_reader.h"
 #include "node/config/formats/erlang_terms.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/terms.h"
@@ -53,9 +54,7 @@ Outcome cluster_status(Context& context, const Invocation& invocation) {
 }
 
 json::array nodes_of(const Outcome& status, std::string_view key) {
-  const json::object* object = status.result.if_object();
-  const json::value* nodes = object == nullptr ? nullptr : object->if_contains(key);
-  return nodes != nullptr && nodes->is_array() ? nodes->get_array() : json::array();
+  return array_in(status.result, key);
 }
 
 json::array running_nodes(const Outcome& status) { return nodes_of(status, "running_nodes"); }

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <sstream>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"
 #include "node/ctl/invocation/diagnostics.h"
@@ -150,14 +151,10 @@ void print_preview_list(std::ostream& out, std::string_view title, const json::a
       out << "  " << std::string_view(item.get_string()) << "\n";
       continue;
     }
-    const auto text = [&item](const char* key) {
-      const json::value* value = item.as_object().if_contains(key);
-      return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
-    };
     const bool delayed = item.as_object().contains("delayed_exchange");
-    out << fmt::format("  {} '{}' in vhost '{}'\n",
-                       delayed ? "delayed messages of exchange" : "queue",
-                       text(delayed ? "delayed_exchange" : "queue"), text("vhost"));
+    out << fmt::format(
+        "  {} '{}' in vhost '{}'\n", delayed ? "delayed messages of exchange" : "queue",
+        text_in(item, delayed ? "delayed_exchange" : "queue"), text_in(item, "vhost"));
   }
 }
 

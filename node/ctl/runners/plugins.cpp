@@ -1,5 +1,6 @@
 // rabbitmq-plugins: changes the enabled_plugins file and tells the running node.
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/ctl/runners/plugins.h"
 
 #include <fmt/format.h>
@@ -117,10 +118,7 @@ void say_list(Context& context, const Invocation& invocation, const std::string&
 
 Names wanted_names(const Invocation& invocation) {
   Names names;
-  if (const json::value* given = invocation.args.if_contains("plugins");
-      given != nullptr && given->is_array()) {
-    for (const json::value& name : given->get_array()) names.emplace(name.as_string());
-  }
+  for (std::string& name : texts_in(invocation.args, "plugins")) names.insert(std::move(name));
   if (invocation.flag("all") && invocation.command->name == "enable") {
     for (const PluginInfo& plugin : known_plugins()) names.emplace(plugin.name);
   }

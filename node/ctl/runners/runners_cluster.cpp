@@ -7,6 +7,7 @@
 #include <ostream>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/membership/recovery.h"
 #include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/invocation/context.h"
@@ -214,13 +215,9 @@ int run_explain(Context& context, const Invocation& invocation) {
   const Outcome outcome = ask(context, invocation, std::move(args));
   if (outcome.exit != kExitOk) return outcome.exit;
   const json::object* result = outcome.result.if_object();
-  const json::value* ok = result == nullptr ? nullptr : result->if_contains("ok");
-  const int exit = ok != nullptr && ok->is_bool() && !ok->get_bool() ? 1 : kExitOk;
+  const int exit = flag_in(result, "ok", true) ? kExitOk : 1;
   if (print_formatted(context, invocation, outcome.result)) return exit;
-  const json::value* text = result == nullptr ? nullptr : result->if_contains("text");
-  context.world.out << (text != nullptr && text->is_string() ? std::string(text->get_string())
-                                                             : json_text(outcome.result))
-                    << "\n";
+  context.world.out << text_in(result, "text", json_text(outcome.result)) << "\n";
   return exit;
 }
 

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/error_cause.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/diagnostics.h"
@@ -17,16 +18,6 @@ namespace warren::ctl {
 namespace {
 
 constexpr Millis kPortProbeMs = 30'000;
-
-json::object object_of(const Outcome& outcome) {
-  const json::object* object = outcome.result.if_object();
-  return object == nullptr ? json::object() : *object;
-}
-
-json::array array_at(const json::object& object, std::string_view key) {
-  const json::value* value = object.if_contains(key);
-  return value != nullptr && value->is_array() ? value->get_array() : json::array();
-}
 
 /// Connects and asks with the ordinary arguments.
 Outcome inquire(Context& context, const Invocation& invocation) {
@@ -45,9 +36,9 @@ bool print_passed(Context& context, const Invocation& invocation, const json::ob
 
 /// The alarms in words, as `local` for those of the asked node and `global` for the others.
 json::object alarms_by_place(const json::object& answer) {
-  const json::array own = array_at(answer, "local");
+  const json::array& own = array_in(answer, "local");
   json::array local, global;
-  for (const json::value& alarm : array_at(answer, "alarms"))
+  for (const json::value& alarm : array_in(answer, "alarms"))
     (std::ranges::find(own, alarm) != own.end() ? local : global).emplace_back(alarm_line(alarm));
   return {{"local", local}, {"global", global}};
 }
@@ -59,8 +50,7 @@ int refuse_stopped_app(Context& context, const Invocation& invocation) {
   const auto running = context.client->call("is_running", {{"timeout_ms", timeout_of(invocation)}},
                                             {}, timeout_of(invocation));
   if (!running) return print_error(context, invocation, running.error());
-  const json::value* yes = find_at(*running, "result");
-  if (yes != nullptr && yes->is_bool() && yes->get_bool()) return kExitOk;
+  if (flag_in(*running, "result")) return kExitOk;
   return print_error(context, invocation,
                      make_error(Errc::unavailable, "app_not_running: the broker is stopped",
                                 Cause::app_not_running));
@@ -93,9 +83,8 @@ std::string listener_protocol(const std::string& given) {
 int run_is(Context& context, const Invocation& invocation) {
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
-  const json::object result = object_of(outcome);
-  const json::value* value = result.if_contains("result");
-  const bool yes = value != nullptr && value->is_bool() && value->get_bool();
+  const json::object& result = object_of(outcome.result);
+  const bool yes = flag_in(result, "result");
   const bool running = invocation.command->name == "is_running";
   std::string_view state = "not running or has not fully booted yet (check with is_booting)";
   if (running && yes) state = "fully booted and running";
@@ -113,9 +102,8 @@ int run_check_running(Context& context, const Invocation& invocation) {
   const Outcome outcome =
       ask_method(context, invocation, "is_running", {{"timeout_ms", timeout_of(invocation)}});
   if (outcome.exit != kExitOk) return outcome.exit;
-  const json::object result = object_of(outcome);
-  const json::value* value = result.if_contains("result");
-  if (value == nullptr || !value->is_bool() || !value->get_bool()) {
+  const json::object& result = object_of(outcome.result);
+  if (!flag_in(result, "result")) {
     return refuse(context, invocation,
                   fmt::format("RabbitMQ on node {} is not running or has not fully booted yet "
                               "(check with is_booting)",
@@ -134,10 +122,10 @@ int run_alarms(Context& context, const Invocation& invocation) {
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
   const bool local = invocation.command->name == "check_local_alarms";
-  const json::array alarms = array_at(object_of(outcome), local ? "local" : "alarms");
+  const json::array& alarms = array_in(outcome.result, local ? "local" : "alarms");
   std::string lines;
   for (const json::value& alarm : alarms) lines += alarm_line(alarm) + "\n";
-  json::object more = alarms_by_place(object_of(outcome));
+  json::object more = alarms_by_place(object_of(outcome.result));
   if (local) more.erase("global");
   if (!alarms.empty()) more["message"] = fmt::format("Node {} reported alarms", context.node);
   if (invocation.command->has(kCheck)) {
@@ -168,8 +156,8 @@ int run_node_health_check(Context& context, const Invocation& invocation) {
   const Outcome outcome = ask_method(context, invocation, "alarms", {{"timeout_ms", timeout_of(invocation)}});
   if (outcome.exit != kExitOk) return outcome.exit;
   std::string lines;
-  for (const json::value& alarm : array_at(object_of(outcome), "local")) lines += "\n" + alarm_line(alarm);
-  const json::object answer = object_of(outcome);
+  for (const json::value& alarm : array_in(outcome.result, "local")) lines += "\n" + alarm_line(alarm);
+  const json::object& answer = object_of(outcome.result);
   if (const auto* fault = answer.if_contains("fault"); fault != nullptr && fault->is_string())
     lines += "\n" + std::string(fault->get_string());
   if (!lines.empty()) {
@@ -184,7 +172,7 @@ int run_listeners(Context& context, const Invocation& invocation) {
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
   if (print_success(context, invocation, outcome.result)) return kExitOk;
-  for (const json::value& listener : array_at(object_of(outcome), "listeners")) {
+  for (const json::value& listener : array_in(outcome.result, "listeners")) {
     context.world.out << listener_line(listener, false) << "\n";
   }
   return kExitOk;
@@ -197,12 +185,11 @@ int run_cluster_doctor(Context& context, const Invocation& invocation) {
     args["node"] = full_node_name(context.world, invocation.globals, std::string(node->get_string()));
   const Outcome outcome = ask(context, invocation, std::move(args));
   if (outcome.exit != kExitOk) return outcome.exit;
-  const json::object report = object_of(outcome);
-  const json::value* ok = report.if_contains("ok");
-  const int exit = ok != nullptr && ok->is_bool() && ok->get_bool() ? kExitOk : kExitUnavailable;
+  const json::object& report = object_of(outcome.result);
+  const int exit = flag_in(report, "ok") ? kExitOk : kExitUnavailable;
   if (print_formatted(context, invocation, outcome.result)) return exit;
   std::size_t failed = 0, warned = 0;
-  for (const json::value& line : array_at(report, "checks")) {
+  for (const json::value& line : array_in(report, "checks")) {
     const std::string status = text_at(line, "status");
     failed += status == "failed" ? 1 : 0;
     warned += status == "warning" ? 1 : 0;
@@ -221,7 +208,7 @@ int run_check_ports(Context& context, const Invocation& invocation) {
     return stopped;
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
-  const json::array listeners = array_at(object_of(outcome), "listeners");
+  const json::array& listeners = array_in(outcome.result, "listeners");
   std::string failed;
   json::array failures;
   for (const json::value& listener : listeners) {
@@ -268,7 +255,7 @@ int run_check_listener(Context& context, const Invocation& invocation) {
   const bool by_port = invocation.command->name == "check_port_listener";
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
-  const json::array listeners = array_at(object_of(outcome), "listeners");
+  const json::array& listeners = array_in(outcome.result, "listeners");
   const std::string wanted =
       by_port ? invocation.text("port") : listener_protocol(invocation.text("protocol"));
   std::set<std::string> protocols;
@@ -326,13 +313,13 @@ int run_lines(Context& context, const Invocation& invocation) {
     named.args["number"] = 50;
   const Outcome outcome = inquire(context, named);
   if (outcome.exit != kExitOk) return outcome.exit;
-  const json::object result = object_of(outcome);
+  const json::object& result = object_of(outcome.result);
   json::object more;
   if (const json::value* paths = result.if_contains("locations"))
     more = json::object{{"node_name", context.node}, {"paths", *paths}};
   if (print_success(context, named, outcome.result, more)) return kExitOk;
   for (const char* key : {"lines", "locations", "versions"}) {
-    for (const json::value& line : array_at(result, key)) {
+    for (const json::value& line : array_in(result, key)) {
       context.world.out << plain_text(line) << "\n";
     }
   }
@@ -343,7 +330,7 @@ int run_show_object(Context& context, const Invocation& invocation) {
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
   if (print_formatted(context, invocation, outcome.result)) return kExitOk;
-  for (const auto& item : object_of(outcome)) {
+  for (const auto& item : object_of(outcome.result)) {
     context.world.out << std::string_view(item.key()) << ": " << plain_text(item.value()) << "\n";
   }
   return kExitOk;

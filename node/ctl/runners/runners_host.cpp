@@ -6,6 +6,7 @@
 #include <ostream>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 #include "cluster/transport/sockets/resolver.h"
 #include "node/ctl/invocation/context.h"
@@ -22,8 +23,7 @@ json::value inquire(Context& context, const Invocation& invocation, std::string_
                     Outcome& outcome) {
   outcome.exit = connect(context, invocation);
   if (outcome.exit == kExitOk) outcome = ask(context, invocation, call_args(invocation));
-  const json::value* found = find_at(outcome.result, key);
-  return found == nullptr ? json::value() : *found;
+  return value_in(outcome.result, key);
 }
 
 /// The answer as programs read it, beside who gave it.
@@ -63,9 +63,7 @@ int run_resolve(Context& context, const Invocation& invocation) {
                                  {"family", family},
                                  {"timeout_ms", timeout_of(invocation)}});
     if (outcome.exit != kExitOk) return outcome.exit;
-    if (const json::value* found = find_at(outcome.result, "addresses");
-        found != nullptr && found->is_array())
-      addresses = found->get_array();
+    addresses = array_in(outcome.result, "addresses");
   }
   json::object result = ok_result(context, "addresses", addresses);
   result["hostname"] = invocation.args.at("hostname");
@@ -102,9 +100,7 @@ int run_interfaces(Context& context, const Invocation& invocation) {
     out << heading(context, fmt::format("Interface {}", std::string_view(name))) << "\n\n";
     if (const std::string hardware = text_at(one, "hwaddr"); !hardware.empty())
       out << "hwaddr: " << hardware << "\n";
-    const json::value* found = find_at(one, "addresses");
-    const json::array addresses =
-        found != nullptr && found->is_array() ? found->get_array() : json::array();
+    const json::array& addresses = array_in(one, "addresses");
     for (auto address = addresses.rbegin(); address != addresses.rend(); ++address) {
       for (const char* key : {"broadaddr", "netmask", "addr"}) {
         if (const std::string text = text_at(*address, key); !text.empty())

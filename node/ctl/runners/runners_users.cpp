@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/format.h"
@@ -69,10 +70,7 @@ int run_list_limits(Context& context, const Invocation& invocation) {
   print_banner(context, invocation,
                fmt::format("Listing limits for {} \"{}\" ...", users ? "user" : "vhost", owner));
   const Outcome outcome = ask(context, invocation, std::move(args), [&](const json::object& row) {
-    if (const json::value* value = row.if_contains("limits");
-        value != nullptr && value->is_object()) {
-      for (const auto& limit : value->get_object()) limits[limit.key()] = limit.value();
-    }
+    for (const auto& limit : object_in(row, "limits")) limits[limit.key()] = limit.value();
   });
   if (outcome.exit != kExitOk) return outcome.exit;
   if (!print_formatted(context, invocation, limits))

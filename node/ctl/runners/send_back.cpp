@@ -5,6 +5,7 @@
 #include <ostream>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/runners/show.h"
 
@@ -21,9 +22,7 @@ std::string send_back_figures(const json::value& report, bool dry_run) {
 
 void show_send_back_report(std::ostream& out, const json::value& report, bool dry_run) {
   out << send_back_figures(report, dry_run) << "\n";
-  const json::value* rows = find_at(report, "queues");
-  if (rows == nullptr || !rows->is_array()) return;
-  for (const json::value& row : rows->get_array()) {
+  for (const json::value& row : array_in(report, "queues")) {
     // A publisher may have chosen the name, so its control characters are escaped.
     const std::string name = exact_text_at(row, "queue"), outcome = text_at(row, "outcome");
     const std::string queue = name.empty() ? "other queues" : json_text(json::value(name));

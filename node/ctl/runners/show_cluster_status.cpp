@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/format.h"
@@ -14,16 +15,6 @@
 namespace warren::ctl {
 namespace {
 
-json::array list_at(const json::value& status, std::string_view key) {
-  const json::value* value = find_at(status, key);
-  return value != nullptr && value->is_array() ? value->get_array() : json::array();
-}
-
-json::object map_at(const json::value& status, std::string_view key) {
-  const json::value* value = find_at(status, key);
-  return value != nullptr && value->is_object() ? value->get_object() : json::object();
-}
-
 std::string string_of(const json::value& value) { return plain_text(value); }
 
 std::vector<Term> atoms(const json::array& names) {
@@ -33,17 +24,16 @@ std::vector<Term> atoms(const json::array& names) {
 }
 
 Term nodes_term(const json::value& status) {
-  std::vector<Term> kinds{Term::pair("disc", Term::list(atoms(list_at(status, "disk_nodes"))))};
-  const json::array ram = list_at(status, "ram_nodes");
+  std::vector<Term> kinds{Term::pair("disc", Term::list(atoms(array_in(status, "disk_nodes"))))};
+  const json::array& ram = array_in(status, "ram_nodes");
   if (!ram.empty()) kinds.push_back(Term::pair("ram", Term::list(atoms(ram))));
-  if (const json::array witnesses = list_at(status, "witness_nodes"); !witnesses.empty())
+  if (const json::array& witnesses = array_in(status, "witness_nodes"); !witnesses.empty())
     kinds.push_back(Term::pair("witness", Term::list(atoms(witnesses))));
   return Term::pair("nodes", Term::list(std::move(kinds)));
 }
 
 json::array zones_in(const json::value& status) {
-  const json::value* can_lose = find_at(status, "can_lose");
-  return can_lose == nullptr ? json::array() : list_at(*can_lose, "zones");
+  return array_in(value_in(status, "can_lose"), "zones");
 }
 
 Term zones_term(const json::array& zones) {
@@ -51,7 +41,7 @@ Term zones_term(const json::array& zones) {
   for (const json::value& zone : zones) {
     all.push_back(Term::tuple(
         {Term::binary(exact_text_at(zone, "name")),
-         Term::list({Term::pair("nodes", Term::list(atoms(list_at(zone, "nodes")))),
+         Term::list({Term::pair("nodes", Term::list(atoms(array_in(zone, "nodes")))),
                      Term::pair("can_lose", Term::atom(text_at(zone, "can_lose")))})}));
   }
   return Term::pair("zones", Term::list(std::move(all)));
@@ -60,9 +50,9 @@ Term zones_term(const json::array& zones) {
 /// One pair per running node, with its alarms.
 Term alarms_term(const json::value& status) {
   std::vector<Term> nodes;
-  for (const json::value& node : list_at(status, "running_nodes")) {
+  for (const json::value& node : array_in(status, "running_nodes")) {
     std::vector<Term> alarms;
-    for (const json::value& alarm : list_at(status, "alarms")) {
+    for (const json::value& alarm : array_in(status, "alarms")) {
       if (text_at(alarm, "node") != string_of(node)) continue;
       alarms.push_back(
           Term::tuple({Term::atom("resource_limit"), Term::atom(text_at(alarm, "resource")),
@@ -75,7 +65,7 @@ Term alarms_term(const json::value& status) {
 
 Term partitions_term(const json::value& status) {
   std::vector<Term> all;
-  for (const auto& item : map_at(status, "partitions")) {
+  for (const auto& item : object_in(status, "partitions")) {
     all.push_back(Term::pair(item.key(), item.value().is_array()
                                              ? Term::list(atoms(item.value().get_array()))
                                              : Term::list()));
@@ -85,7 +75,7 @@ Term partitions_term(const json::value& status) {
 
 Term listeners_term(const json::value& status) {
   std::vector<Term> nodes;
-  for (const auto& item : map_at(status, "listeners")) {
+  for (const auto& item : object_in(status, "listeners")) {
     std::vector<Term> all;
     if (item.value().is_array()) {
       for (const json::value& listener : item.value().get_array()) {
@@ -102,7 +92,7 @@ Term listeners_term(const json::value& status) {
 
 Term versions_term(const json::value& status) {
   std::vector<Term> nodes;
-  for (const auto& item : map_at(status, "versions")) {
+  for (const auto& item : object_in(status, "versions")) {
     std::vector<Term> map;
     if (item.value().is_object()) {
       for (const auto& fact : item.value().get_object()) {
@@ -117,7 +107,7 @@ Term versions_term(const json::value& status) {
 
 Term maintenance_term(const json::value& status) {
   std::vector<Term> nodes;
-  for (const auto& item : map_at(status, "maintenance_status")) {
+  for (const auto& item : object_in(status, "maintenance_status")) {
     nodes.push_back(Term::pair(item.key(), Term::binary(string_of(item.value()))));
   }
   return Term::pair("maintenance_status", Term::list(std::move(nodes)));
@@ -125,7 +115,7 @@ Term maintenance_term(const json::value& status) {
 
 Term flags_term(const json::value& status) {
   std::vector<Term> flags;
-  for (const json::value& flag : list_at(status, "feature_flags")) {
+  for (const json::value& flag : array_in(status, "feature_flags")) {
     flags.push_back(
         Term::list({Term::pair("name", Term::atom(text_at(flag, "name"))),
                     Term::pair("desc", Term::binary(exact_text_at(flag, "desc"))),
@@ -138,8 +128,7 @@ Term flags_term(const json::value& status) {
 }
 
 bool app_stopped(const json::value& status) {
-  const json::value* running = find_at(status, "app_running");
-  return running != nullptr && running->is_bool() && !running->get_bool();
+  return !flag_in(status, "app_running", true);
 }
 
 /// The sections of the text form, in their fixed order.
@@ -198,7 +187,7 @@ std::string zone_lines(const json::array& zones) {
   std::string out;
   for (const json::value& zone : zones) {
     std::string nodes;
-    for (const json::value& node : list_at(zone, "nodes"))
+    for (const json::value& node : array_in(zone, "nodes"))
       nodes += (nodes.empty() ? "" : ", ") + string_of(node);
     out += fmt::format("Zone: {}, can be lost: {}, nodes: {}\n", text_at(zone, "name"),
                        text_at(zone, "can_lose") == "true" ? "yes" : "no", nodes);
@@ -208,7 +197,7 @@ std::string zone_lines(const json::array& zones) {
 
 std::string version_lines(const json::value& status) {
   std::string out;
-  for (const auto& item : map_at(status, "versions")) {
+  for (const auto& item : object_in(status, "versions")) {
     const std::string release = text_at(item.value(), "warren_version");
     out += fmt::format("{}: {} {} on Erlang {}{}\n", std::string_view(item.key()),
                        text_at(item.value(), "rabbitmq_name"),
@@ -221,7 +210,7 @@ std::string version_lines(const json::value& status) {
 
 std::string link_lines(const json::value& status) {
   std::string out;
-  for (const auto& item : map_at(status, "links")) {
+  for (const auto& item : object_in(status, "links")) {
     if (!item.value().is_array()) continue;
     for (const json::value& link : item.value().get_array()) {
       out += fmt::format("Link: {} to {}, state: {}", std::string_view(item.key()),
@@ -237,7 +226,7 @@ std::string link_lines(const json::value& status) {
 
 std::string partition_lines(const json::value& status) {
   std::string out;
-  for (const auto& item : map_at(status, "partitions")) {
+  for (const auto& item : object_in(status, "partitions")) {
     std::string others;
     if (item.value().is_array()) {
       for (const json::value& node : item.value().get_array())
@@ -298,7 +287,7 @@ Term cluster_status_term(const json::value& status, bool full) {
   if (app_stopped(status)) return Term::list({nodes_term(status), alarms_term(status)});
   std::vector<Term> parts{
       nodes_term(status),
-      Term::pair("running_nodes", Term::list(atoms(list_at(status, "running_nodes")))),
+      Term::pair("running_nodes", Term::list(atoms(array_in(status, "running_nodes")))),
       Term::pair("cluster_name", Term::binary(exact_text_at(status, "cluster_name"))),
       partitions_term(status), alarms_term(status)};
   if (full) {
@@ -315,37 +304,37 @@ std::string cluster_status_text(const json::value& status, bool bold) {
   std::string out;
   Sections sections(out, bold);
   sections.add("Basics", basics(status));
-  sections.add("Disk Nodes", each(list_at(status, "disk_nodes")));
-  if (const json::array ram = list_at(status, "ram_nodes"); !ram.empty())
+  sections.add("Disk Nodes", each(array_in(status, "disk_nodes")));
+  if (const json::array& ram = array_in(status, "ram_nodes"); !ram.empty())
     sections.add("RAM Nodes", each(ram));
-  if (const json::array witnesses = list_at(status, "witness_nodes"); !witnesses.empty())
+  if (const json::array& witnesses = array_in(status, "witness_nodes"); !witnesses.empty())
     sections.add("Witness Nodes", each(witnesses));
-  if (const json::array behind = list_at(status, "out_of_sync_nodes"); !behind.empty())
+  if (const json::array& behind = array_in(status, "out_of_sync_nodes"); !behind.empty())
     sections.add("Nodes Out of Sync", each(behind));
   // By name; the term and JSON forms have the asked node last, as RabbitMQ 3.10.8 does.
-  json::array running = list_at(status, "running_nodes");
+  json::array running = array_in(status, "running_nodes");
   std::sort(running.begin(), running.end(), [](const json::value& a, const json::value& b) {
     return string_of(a) < string_of(b);
   });
   sections.add("Running Nodes", each(running));
   std::string impaired;
-  for (const json::value& one : list_at(status, "impaired")) impaired += text_at(one, "text") + "\n";
+  for (const json::value& one : array_in(status, "impaired")) impaired += text_at(one, "text") + "\n";
   if (!impaired.empty()) sections.add("Impaired Nodes and Links", impaired);
   if (const json::array zones = zones_in(status); !zones.empty())
     sections.add("Zones", zone_lines(zones));
-  if (const json::array voters = list_at(status, "metadata_voters"); !voters.empty())
+  if (const json::array& voters = array_in(status, "metadata_voters"); !voters.empty())
     sections.add("Metadata Voters", each(voters));
   if (find_at(status, "versions") != nullptr) sections.add("Versions", version_lines(status));
   if (find_at(status, "maintenance_status") != nullptr) {
     std::string lines;
-    for (const auto& item : map_at(status, "maintenance_status")) {
+    for (const auto& item : object_in(status, "maintenance_status")) {
       lines += fmt::format("Node: {}, status: {}\n", std::string_view(item.key()),
                            string_of(item.value()));
     }
     sections.add("Maintenance status", lines);
   }
   std::string alarms;
-  for (const json::value& alarm : list_at(status, "alarms")) alarms += alarm_line(alarm) + "\n";
+  for (const json::value& alarm : array_in(status, "alarms")) alarms += alarm_line(alarm) + "\n";
   sections.add("Alarms", alarms);
   if (find_at(status, "partitions") != nullptr)
     sections.add("Network Partitions", partition_lines(status));
@@ -353,7 +342,7 @@ std::string cluster_status_text(const json::value& status, bool bold) {
     sections.add("Links Between Nodes", links);
   if (find_at(status, "listeners") != nullptr) {
     std::string lines;
-    for (const auto& item : map_at(status, "listeners")) {
+    for (const auto& item : object_in(status, "listeners")) {
       if (!item.value().is_array()) continue;
       for (const json::value& listener : item.value().get_array()) {
         json::object named = listener.is_object() ? listener.get_object() : json::object();
@@ -365,7 +354,7 @@ std::string cluster_status_text(const json::value& status, bool bold) {
   }
   if (find_at(status, "feature_flags") != nullptr) {
     std::string lines;
-    for (const json::value& flag : list_at(status, "feature_flags")) {
+    for (const json::value& flag : array_in(status, "feature_flags")) {
       lines += fmt::format("Flag: {}, state: {}\n", text_at(flag, "name"), text_at(flag, "state"));
     }
     sections.add("Feature flags", lines);

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <ostream>
 
+#include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/runners/runners.h"
@@ -49,10 +50,10 @@ double total_of(const json::value& memory) {
 template <class Line>
 std::string section(const json::value& report, std::string_view key, std::string_view heading,
                     const Line& line) {
-  const json::value* rows = find_at(report, key);
-  if (rows == nullptr || !rows->is_array() || rows->get_array().empty()) return {};
+  const json::array& rows = array_in(report, key);
+  if (rows.empty()) return {};
   std::string out = fmt::format("\n{}:\n\n", heading);
-  for (const json::value& row : rows->get_array()) out += " * " + line(row) + "\n";
+  for (const json::value& row : rows) out += " * " + line(row) + "\n";
   return out;
 }
 
@@ -78,9 +79,7 @@ std::string budget_lines(const json::value& report, std::string_view unit) {
 
 std::string stars(const json::value& status, std::string_view key) {
   std::string out;
-  const json::value* items = find_at(status, key);
-  if (items == nullptr || !items->is_array()) return out;
-  for (const json::value& item : items->get_array()) {
+  for (const json::value& item : array_in(status, key)) {
     out +=
         " * " + (item.is_string() ? std::string(item.get_string()) : json::serialize(item)) + "\n";
   }
@@ -129,8 +128,7 @@ void put_runtime(Page& page, const json::value& status) {
   }
   page.fact("Scheduler run queue", "run_queue");
   page.fact("Cluster heartbeat timeout (net_ticktime)", "net_ticktime");
-  const json::value* running = find_at(status, "app_running");
-  if (running != nullptr && running->is_bool() && !running->get_bool()) {
+  if (!flag_in(status, "app_running", true)) {
     page.line("Broker", "stopped (start it with start_app)");
   }
 }
@@ -246,17 +244,13 @@ std::string status_text(const json::value& status, std::string_view unit, bool b
   }
   page.heading("Alarms");
   std::string alarms;
-  if (const json::value* all = find_at(status, "alarms"); all != nullptr && all->is_array()) {
-    for (const json::value& alarm : all->get_array()) alarms += alarm_line(alarm) + "\n";
-  }
+  for (const json::value& alarm : array_in(status, "alarms")) alarms += alarm_line(alarm) + "\n";
   page.text(alarms.empty() ? "(none)\n" : alarms);
   put_memory(page, status, unit);
   put_resources(page, status, unit);
   page.heading("Listeners");
-  if (const json::value* all = find_at(status, "listeners"); all != nullptr && all->is_array()) {
-    for (const json::value& listener : all->get_array())
-      page.text(listener_line(listener, false) + "\n");
-  }
+  for (const json::value& listener : array_in(status, "listeners"))
+    page.text(listener_line(listener, false) + "\n");
   return page.take();
 }
 
@@ -285,9 +279,7 @@ int run_memory_breakdown(Context& context, const Invocation& invocation) {
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   const Outcome outcome = ask(context, invocation, {{"timeout_ms", timeout_of(invocation)}});
   if (outcome.exit != kExitOk) return outcome.exit;
-  const json::value* memory = find_at(outcome.result, "memory");
-  json::object whole =
-      memory != nullptr && memory->is_object() ? memory->get_object() : json::object();
+  json::object whole = object_in(outcome.result, "memory");
   if (const json::value* total = find_at(outcome.result, "total")) whole["total"] = *total;
   if (print_success(context, invocation, outcome.result, memory_shares(whole))) return kExitOk;
   context.world.out << memory_lines(whole, unit, false);

@@ -1,5 +1,6 @@
 // Connections, channels and consumers, of all nodes.
 
+#include "base/plumbing/json_reader.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -10,8 +11,7 @@ namespace warren::http {
 namespace json = boost::json;
 
 bool connection_shown(const CallRef& call, const json::object& row) {
-  if (const auto* opened = row.if_contains("opened"); opened != nullptr && *opened == false)
-    return false;
+  if (!flag_in(row, "opened", true)) return false;
   if (call->parameters.contains("vhost") && text_at(row, "vhost") != call->at("vhost"))
     return false;
   if (call->parameters.contains("user") && text_at(row, "user") != call->at("user")) return false;
@@ -87,12 +87,7 @@ void get_connection(const CallRef& call) {
 }
 
 void connection_sessions(const CallRef& call) {
-  find_connection(call,
-                  [call](const json::object& row) {
-                    const json::value* sessions = row.if_contains("sessions");
-                    const json::array* all = sessions == nullptr ? nullptr : sessions->if_array();
-                    call->list(all == nullptr ? json::array() : *all);
-                  },
+  find_connection(call, [call](const json::object& row) { call->list(array_in(row, "sessions")); },
                   {{"sessions_of", call->at("name")}});
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/encoding.h"
 #include "base/lenient_values.h"
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "base/turn/debts.h"
 #include "node/broker/definitions/admission.h"
@@ -85,11 +86,6 @@ class Settled final : public broker::BatchPublisher {
   CallRef call_;
 };
 
-std::string text_of(const json::object& body, const char* key, std::string_view otherwise) {
-  const auto* value = body.if_contains(key);
-  return std::string(value != nullptr && value->is_string() ? std::string_view(value->as_string()) : otherwise);
-}
-
 broker::PublishAdmission::RequestCallback repeat_or_fail(const CallRef& call, int status, const char* error, const char* why) {
   return [=](bool repeats) {
     if (!call->answered()) repeats ? publish(call) : call->fail(status, error, why);
@@ -131,10 +127,10 @@ void publish_message(const CallRef& call, bool is_given_up) {
   for (const char* key : {"routing_key", "payload", "payload_encoding"})
     if (!body.contains(key) || !body[key].is_string())
       return call->fail(400, "bad_request", std::string("key_missing: ") + key);
-  const std::string key = text_of(body, "routing_key", "");
+  const std::string key = text_in(body, "routing_key", "");
   std::string_view payload = body["payload"].as_string();
   std::optional<std::string> decoded;
-  if (const auto encoding = text_of(body, "payload_encoding", ""); encoding == "base64") {
+  if (const auto encoding = text_in(body, "payload_encoding", ""); encoding == "base64") {
     decoded = from_base64(payload);
     if (!decoded) return call->fail(400, "bad_request", "the payload is not base64");
     payload = *decoded;
@@ -307,7 +303,7 @@ void get_messages(const CallRef& call) {
   };
   const auto count = number("count");
   if (!count) return call->fail(400, "bad_request", "count is not a number");
-  const std::string mode = text_of(body, "ackmode", "");
+  const std::string mode = text_in(body, "ackmode", "");
   if (mode == "ack_requeue_true")
     taking->how = broker::Settle::requeue;
   else if (mode == "reject_requeue_true")
@@ -318,7 +314,7 @@ void get_messages(const CallRef& call) {
     taking->how = broker::Settle::failed_reject;
   else
     return call->fail(400, "bad_request", "ackmode is missing or unknown");
-  const std::string encoding = text_of(body, "encoding", "");
+  const std::string encoding = text_in(body, "encoding", "");
   if (encoding != "auto" && encoding != "base64") return call->fail(400, "bad_request", "encoding must be auto or base64");
   if (queue->def().type == metadata::QueueType::stream)
     return call->fail(400, "bad_request", "NOT_IMPLEMENTED - get from a stream");

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/control/admin.h"
 #include "node/control/views/setting_sources.h"
 #include "node/control/views/unserved_queues.h"
@@ -59,9 +60,8 @@ std::string missing_count(const CallRef& call, const json::object& row) {
 
 /// Any running copy may be elected, because a witness can have the deciding vote.
 bool expects_leader(const CallRef& call, const json::object& row) {
-  const auto* online = row.if_contains("online");
   const auto since = static_cast<Millis>(number_at(row, "stale_since"));
-  return online != nullptr && online->is_array() && !online->get_array().empty() &&
+  return !array_in(row, "online").empty() &&
          (since == 0 || call->node.loop().wall_ms() - since < kLastingOutageMs);
 }
 

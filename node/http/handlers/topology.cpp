@@ -1,5 +1,6 @@
 // Queues and exchanges: listed, declared, deleted, purged.
 
+#include "base/plumbing/json_reader.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/deletion/plain_deletion.h"
 #include "node/http/handlers/api_caller.h"
@@ -213,8 +214,7 @@ void put_exchange(const CallRef& call) {
   def.vhost = call->at("vhost");
   def.name = call->at("name");
   def.user = call->user.name;
-  const auto* type = body.if_contains("type");
-  def.type = type != nullptr && type->is_string() ? std::string(type->as_string()) : "direct";
+  def.type = text_in(body, "type", "direct");
   if (!read_flag(call, body, "durable", def.durable) || !read_flag(call, body, "auto_delete", def.auto_delete) ||
       !read_flag(call, body, "internal", def.internal) || !read_arguments(call, body, def.arguments))
     return;

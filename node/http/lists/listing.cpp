@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 
 namespace warren::http {
@@ -37,12 +38,6 @@ Result<std::size_t> number_of(const Request& request, const char* name, std::siz
   if (value == 0)
     return make_error(Errc::invalid_argument, std::string(name) + " must be a number above 0");
   return value;
-}
-
-std::string_view text_of(const json::object& row, std::string_view column) {
-  const auto* value = row.if_contains(column);
-  return value != nullptr && value->is_string() ? std::string_view(value->get_string())
-                                                : std::string_view{};
 }
 
 }  // namespace
@@ -137,12 +132,13 @@ Listing::Listing(ListQuery query, Order order, AnswerCharge charge)
 
 void Listing::add(json::object row) {
   ++total_;
-  const std::string_view name = text_of(row, "name");
+  const std::string_view name = text_view_in(row, "name");
   if (is_refused_ || !query_.names.wants(name)) return;
   ++filtered_;
   SortKey key = query_.sort.empty() ? SortKey{} : sort_key(find_path(row, query_.sort));
   server::Place place;
-  if (order_ == Order::by_name) place = {std::string(text_of(row, "vhost")), std::string(name)};
+  if (order_ == Order::by_name)
+    place = {std::string(text_view_in(row, "vhost")), std::string(name)};
   if (!rows_->takes(key, place.vhost, place.name)) return;
   std::string text;
   append_json(text, choose(std::move(row), query_.columns));

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/plumbing/json_reader.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/http/lists/rows.h"
 #include "node/standby/service/standby_service.h"
@@ -15,11 +16,6 @@ namespace {
 
 std::string cluster_label(server::Node& node) {
   return labels({{"rabbitmq_cluster", node.app()->broker().options().cluster_name}});
-}
-
-bool is_true_at(const boost::json::object& row, std::string_view column) {
-  const auto* value = row.if_contains(column);
-  return value != nullptr && value->is_bool() && value->get_bool();
 }
 
 void put_following(MetricsText& text, const boost::json::object& status, const std::string& label) {
@@ -37,11 +33,8 @@ void put_following(MetricsText& text, const boost::json::object& status, const s
 }
 
 void put_followers(MetricsText& text, const boost::json::object& status, const std::string& label) {
-  double connected = 0;
-  if (const auto* rows = status.if_contains("standbys"); rows != nullptr && rows->is_array())
-    connected = static_cast<double>(std::ranges::count_if(rows->get_array(), [](const auto& row) {
-      return row.is_object() && is_true_at(row.get_object(), "connected");
-    }));
+  const auto connected = static_cast<double>(std::ranges::count_if(
+      array_in(status, "standbys"), [](const auto& row) { return flag_in(row, "connected"); }));
   text.one("warren_standbys_connected", Metric::gauge,
            "Standby clusters that are connected to this primary", connected, label);
 }
@@ -73,7 +66,7 @@ void put_standby(MetricsText& text, server::Node& node) {
   for (const std::string_view name : {"primary", "handing_over", "standby", "fenced"})
     text.series(label + "," + labels({{"role", name}}), name == role ? 1 : 0);
   if (role == "standby") put_following(text, status, label);
-  if (role == "primary" && is_true_at(status, "has_credential")) put_followers(text, status, label);
+  if (role == "primary" && flag_in(status, "has_credential")) put_followers(text, status, label);
 }
 
 }  // namespace warren::http

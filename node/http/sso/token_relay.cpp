@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/http/protocol/session.h"
 
 namespace warren::http {
@@ -36,9 +37,7 @@ outbound::HttpRequest issuer_request(const config::PageResourceServer& server, s
 /// A text member of a JSON object. Empty if the body is no object or has no such member.
 std::string issuer_text(std::string_view body, std::string_view name) {
   boost::system::error_code ec;
-  const boost::json::value value = boost::json::parse(body, ec);
-  const auto* member = value.is_object() ? value.get_object().if_contains(name) : nullptr;
-  return member != nullptr && member->is_string() ? std::string(member->get_string()) : "";
+  return text_in(boost::json::parse(body, ec), name);
 }
 
 /// Only the fields of the two grants are taken from the browser.

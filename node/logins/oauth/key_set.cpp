@@ -6,6 +6,7 @@
 #include <boost/json/parse.hpp>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/access/json_web_key.h"
 
 namespace warren::logins {
@@ -39,9 +40,7 @@ Result<KeySet> KeySet::parse(std::string_view text) {
     if (members == nullptr || !members->contains("kty")) continue;
     has_web_key = true;
     if (!is_for_signatures(*members)) continue;
-    const auto* given = members->if_contains("kid");
-    std::string id;
-    if (given != nullptr && given->is_string()) id = std::string(given->get_string());
+    std::string id = text_in(members, "kid");
     // An unusable entry must not hide a later key with the same id.
     if (out.contains(id) && out.key(id)) continue;
     out.keys_.insert_or_assign(std::move(id), Published{std::move(*members), std::nullopt});

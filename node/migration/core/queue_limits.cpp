@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "base/table_json.h"
 #include "node/broker/definitions/imported_level.h"
 #include "node/broker/definitions/json_values.h"
@@ -35,13 +36,12 @@ std::string known_policy_keys(const json::object& definition, bool is_operator) 
 
 metadata::PolicyDef policy_in(const json::object& row, bool is_operator) {
   const json::object fields = is_operator ? object_or_pairs_in(row, "value") : row;
-  const json::value* priority = fields.if_contains("priority");
   return {text_in(row, "vhost"),
           text_in(row, "name"),
           text_in(fields, "pattern"),
           text_in(fields, "apply-to"),
           known_policy_keys(object_or_pairs_in(fields, "definition"), is_operator),
-          priority != nullptr && priority->is_int64() ? priority->get_int64() : 0,
+          integer_in(fields, "priority"),
           is_operator};
 }
 

@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
+
 namespace warren::server {
 namespace {
 
@@ -59,8 +61,8 @@ TEST(LossSurveyTest, AQueueThatIsNoLongerDamagedIsNotCalledLostWithoutProof) {
   after.add("n2", {leader_row("moved", "t")});
   RepairProgress repair{before.queues()};
   repair.follow_leaders(after, [](const std::string& queue) { return queue != "deleted"; });
-  EXPECT_EQ(loss_cell(repair.results.at("deleted").at(0), "result"), kDeletedResult);
-  EXPECT_EQ(loss_cell(repair.results.at("well").at(0), "result"), kUncertainResult);
+  EXPECT_EQ(text_in(repair.results.at("deleted").at(0), "result"), kDeletedResult);
+  EXPECT_EQ(text_in(repair.results.at("well").at(0), "result"), kUncertainResult);
   ASSERT_EQ(repair.open.size(), 1U);
   EXPECT_EQ(repair.open.at("moved").node, "n2");
 }

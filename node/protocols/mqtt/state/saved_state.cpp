@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/plumbing/json_reader.h"
 #include "node/broker/broker.h"
 #include "node/message/properties.h"
 #include "node/protocols/mqtt/state/budgets.h"
@@ -13,11 +14,6 @@
 namespace warren::broker::mqtt_state {
 
 namespace {
-
-std::string saved_text(const boost::json::object& saved, std::string_view key) {
-  const boost::json::value* value = saved.if_contains(key);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
-}
 
 bool add_saved_session(Broker& broker, Change& change, const boost::json::object& saved) {
   const boost::json::value *expiry = saved.if_contains("expiry_s"),
@@ -31,7 +27,7 @@ bool add_saved_session(Broker& broker, Change& change, const boost::json::object
   session.ends_ms = expires ? static_cast<std::uint64_t>(broker.wall_ms()) +
                                   std::uint64_t{1'000} * session.expiry_s
                             : SessionRecord::kNever;
-  change.put.push_back({.key = session_key(saved_text(saved, "client_id")),
+  change.put.push_back({.key = session_key(text_in(saved, "client_id")),
                         .revision = new_revision(broker),
                         .due_ms = expires ? session.ends_ms : 0,
                         .value = encode(session)});
@@ -39,12 +35,12 @@ bool add_saved_session(Broker& broker, Change& change, const boost::json::object
 }
 
 bool add_saved_message(Broker& broker, Change& change, const boost::json::object& saved) {
-  const std::string record = from_base64(saved_text(saved, "record")).value_or("");
+  const std::string record = from_base64(text_in(saved, "record")).value_or("");
   if (!MessageView::valid(record)) return false;
   const MessageView message(record.data());
   amqp::PropertiesScan scan;
   if (message.body_size() == 0 || !amqp::scan_properties(message.props(), scan)) return false;
-  add_retained(broker, change, saved_text(saved, "topic"), message);
+  add_retained(broker, change, text_in(saved, "topic"), message);
   return true;
 }
 
@@ -68,7 +64,7 @@ std::optional<boost::json::object> saved_entry(const metadata::ClientStateEntry&
 }
 
 Result<Change> restoring_change(Broker& broker, const boost::json::object& saved) {
-  Change change{saved_text(saved, "vhost")};
+  Change change{text_in(saved, "vhost")};
   const bool valid = saved.contains("topic") ? add_saved_message(broker, change, saved)
                                              : add_saved_session(broker, change, saved);
   if (!valid)
