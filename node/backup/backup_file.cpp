@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/backup/json_fields.h"
 #include "node/backup/message_section.h"
 
@@ -68,12 +69,12 @@ class SummaryBuilder {
   void take_header(const json::value& object) {
     BackupHeader& header = summary.header;
     header.id = text_field(object, "id");
-    header.began_ms = number_field(object, "began_ms");
+    header.began_ms = number_in(object, "began_ms");
     header.cluster_name = text_field(object, "cluster_name");
     header.product_version = text_field(object, "product_version");
-    header.from_data_dir = flag_field(object, "from_data_dir");
-    if (field(object, "vhost").is_string()) header.vhost = text_field(object, "vhost");
-    if (field(object, "queue_pattern").is_string())
+    header.from_data_dir = flag_in(object, "from_data_dir");
+    if (value_in(object, "vhost").is_string()) header.vhost = text_field(object, "vhost");
+    if (value_in(object, "queue_pattern").is_string())
       header.queue_pattern = text_field(object, "queue_pattern");
     has_header_ = true;
   }
@@ -82,8 +83,8 @@ class SummaryBuilder {
     SavedQueue queue;
     queue.type = text_field(object, "type");
     queue.id = {text_field(object, "vhost"), text_field(object, "name"), queue.type == "delayed"};
-    queue.definition = field(object, "definition");
-    if (number_field(object, "number") != summary.queues.size() || !names_.insert(queue.id).second)
+    queue.definition = value_in(object, "definition");
+    if (number_in(object, "number") != summary.queues.size() || !names_.insert(queue.id).second)
       return damaged_at(offset, "the queue's number or name is not valid");
     summary.queues.push_back({std::move(queue)});
     return {};
@@ -121,12 +122,12 @@ class SummaryBuilder {
   }
 
   Result<> take_end(const json::value& object, std::uint64_t offset) {
-    if (number_field(object, "queues") != summary.queues.size() ||
-        number_field(object, "messages") != summary.messages)
+    if (number_in(object, "queues") != summary.queues.size() ||
+        number_in(object, "messages") != summary.messages)
       return damaged_at(offset, "the end record counts other queues or messages than the file has");
-    summary.ended_ms = number_field(object, "ended_ms");
-    for (const json::value& item : list_field(object, "incomplete")) {
-      const std::uint64_t number = number_field(item, "number");
+    summary.ended_ms = number_in(object, "ended_ms");
+    for (const json::value& item : array_in(object, "incomplete")) {
+      const std::uint64_t number = number_in(item, "number");
       if (number >= summary.queues.size())
         return damaged_at(offset, "the end record names a queue that the file does not have");
       summary.queues[number].incomplete = text_field(item, "reason");

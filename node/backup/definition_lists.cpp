@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/backup/json_fields.h"
 
 namespace warren::backup {
@@ -23,7 +24,7 @@ json::array keep_in_list(json::value& document, std::string_view list,
 void drop_unused_users(json::value& document) {
   std::set<std::string> used;
   for (const char* list : {"permissions", "topic_permissions"})
-    for (const json::value& permission : list_field(document, list))
+    for (const json::value& permission : array_in(document, list))
       used.insert(text_field(permission, "user"));
   keep_in_list(document, "users",
                [&](const json::value& user) { return used.contains(text_field(user, "name")); });

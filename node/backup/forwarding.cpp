@@ -1,5 +1,6 @@
 #include "node/backup/forwarding.h"
 
+#include "base/plumbing/json_reader.h"
 #include "base/uri.h"
 #include "node/access/patterns.h"
 #include "node/backup/json_fields.h"
@@ -8,7 +9,7 @@ namespace warren::backup {
 namespace {
 
 std::optional<std::string> optional_text(const json::value& object, std::string_view key) {
-  if (!field(object, key).is_string()) return std::nullopt;
+  if (!value_in(object, key).is_string()) return std::nullopt;
   return text_field(object, key);
 }
 
@@ -44,29 +45,30 @@ Forwarding::Forwarding(const json::value& definitions, const json::array& shovel
   std::erase_if(queues_, [&stores](const auto& object) {
     return object.first.delayed && !stores.contains(object.first);
   });
-  for (const json::value& exchange : list_field(definitions, "exchanges"))
+  for (const json::value& exchange : array_in(definitions, "exchanges"))
     exchanges_[{text_field(exchange, "vhost"), text_field(exchange, "name")}] = &exchange;
-  for (const json::value& binding : list_field(definitions, "bindings"))
+  for (const json::value& binding : array_in(definitions, "bindings"))
     bindings_[{text_field(binding, "vhost"), text_field(binding, "source")}].push_back(&binding);
-  for (const json::value& policy : list_field(definitions, "policies"))
+  for (const json::value& policy : array_in(definitions, "policies"))
     policies_[text_field(policy, "vhost")].push_back(&policy);
-  for (const json::value& parameter : list_field(definitions, "parameters")) {
-    const json::value& value = field(parameter, "value");
+  for (const json::value& parameter : array_in(definitions, "parameters")) {
+    const json::value& value = value_in(parameter, "value");
     const std::string component = text_field(parameter, "component");
     if (component == "operator_policy") policies_[text_field(parameter, "vhost")].push_back(&value);
     if (component == "federation-upstream")
-      for (const std::string& upstream : vhosts_of_uris(field(value, "uri")))
+      for (const std::string& upstream : vhosts_of_uris(value_in(value, "uri")))
         downstreams_.emplace(
             upstream, Downstream{text_field(parameter, "vhost"), optional_text(value, "queue")});
     if (component != "shovel") continue;
     const AnyOr queue = optional_text(value, "dest-queue");
-    add_shovel(field(value, "src-uri"), text_field(value, "src-queue"), field(value, "dest-uri"),
-               queue ? "" : optional_text(value, "dest-exchange"),
+    add_shovel(value_in(value, "src-uri"), text_field(value, "src-queue"),
+               value_in(value, "dest-uri"), queue ? "" : optional_text(value, "dest-exchange"),
                queue ? queue : optional_text(value, "dest-exchange-key"));
   }
   for (const json::value& row : shovel_rows) {
     const AnyOr queue = optional_text(row, "destination_queue");
-    add_shovel(field(row, "source"), text_field(row, "source_queue"), field(row, "destination"),
+    add_shovel(value_in(row, "source"), text_field(row, "source_queue"),
+               value_in(row, "destination"),
                queue ? "" : optional_text(row, "destination_exchange"),
                queue ? queue : optional_text(row, "destination_exchange_key"));
   }
@@ -102,10 +104,10 @@ std::vector<Forwarding::Destination> Forwarding::federated_from(const Name& sour
 std::vector<std::string> Forwarding::settings_of(const Name& name, const json::value& object,
                                                  std::string_view argument, std::string_view key) {
   std::vector<std::string> values;
-  if (auto own = optional_text(field(object, "arguments"), argument))
+  if (auto own = optional_text(value_in(object, "arguments"), argument))
     values.push_back(std::move(*own));
   for (const json::value* policy : policies_[name.first]) {
-    auto value = optional_text(field(*policy, "definition"), key);
+    auto value = optional_text(value_in(*policy, "definition"), key);
     if (value && patterns_->matches(text_field(*policy, "pattern"), name.second))
       values.push_back(std::move(*value));
   }
@@ -136,7 +138,7 @@ std::set<QueueName> Forwarding::targets_of(const QueueName& source) {
       settings_of(name, queue, "x-dead-letter-routing-key", "dead-letter-routing-key");
   // Of several policies that match, the one in force may have no routing key.
   const bool key_is_known =
-      field(field(queue, "arguments"), "x-dead-letter-routing-key").is_string() ||
+      value_in(value_in(queue, "arguments"), "x-dead-letter-routing-key").is_string() ||
       (exchanges.size() == 1 && keys.size() == 1);
   for (const std::string& exchange : exchanges)
     add({source.vhost, exchange, key_is_known ? AnyOr(keys.front()) : std::nullopt});

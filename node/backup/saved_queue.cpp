@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/backup/json_fields.h"
 
@@ -14,9 +15,9 @@ std::string describe(const QueueName& queue) {
 
 std::map<QueueName, const json::value*> declared_objects(const json::value& document) {
   std::map<QueueName, const json::value*> found;
-  for (const json::value& queue : list_field(document, "queues"))
+  for (const json::value& queue : array_in(document, "queues"))
     found[{text_field(queue, "vhost"), text_field(queue, "name"), false}] = &queue;
-  for (const json::value& exchange : list_field(document, "exchanges"))
+  for (const json::value& exchange : array_in(document, "exchanges"))
     found[{text_field(exchange, "vhost"), text_field(exchange, "name"), true}] = &exchange;
   return found;
 }

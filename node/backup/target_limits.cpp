@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/backup/json_fields.h"
 
 namespace warren::backup {
@@ -14,7 +15,7 @@ LimitsByQueue read_limits(const json::array& rows) {
   LimitsByQueue all;
   for (const json::value& row : rows) {
     const auto limit = [&row](const char* key) {
-      return field(row, key).is_number() ? std::optional(number_field(row, key)) : std::nullopt;
+      return value_in(row, key).is_number() ? std::optional(number_in(row, key)) : std::nullopt;
     };
     TargetLimits& limits = all[{text_field(row, "vhost"), text_field(row, "name")}];
     limits.ttl_ms = limit("message-ttl");
@@ -22,10 +23,10 @@ LimitsByQueue read_limits(const json::array& rows) {
     limits.max_age_ms = limit("max-age");
     limits.max_length = limit("max-length");
     limits.max_bytes = limit("max-length-bytes");
-    limits.segment_bytes = number_field(row, "segment_bytes");
-    limits.dead_letters = flag_field(row, "dead_letters");
-    limits.inert = flag_field(row, "inert");
-    for (const json::value& key : list_field(row, "tightened"))
+    limits.segment_bytes = number_in(row, "segment_bytes");
+    limits.dead_letters = flag_in(row, "dead_letters");
+    limits.inert = flag_in(row, "inert");
+    for (const json::value& key : array_in(row, "tightened"))
       if (key.is_string()) limits.tightened.emplace_back(key.get_string());
   }
   return all;

@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/backup/json_fields.h"
 
@@ -52,7 +53,7 @@ Result<> ask_senders(ClusterLink& link, std::span<WatchedSender> senders, bool r
   for (const WatchedSender& sender : senders) items.push_back(departure_question(sender, retry));
   const auto answer = link.call("load_contents", {{"queues", std::move(items)}});
   if (!answer) return answer.error();
-  const json::array& results = backup::list_field(*answer, "queues");
+  const json::array& results = array_in(*answer, "queues");
   if (results.size() != senders.size())
     return make_error(Errc::internal, "the node's answer to load_contents is not complete");
   for (std::size_t i = 0; i < senders.size(); ++i) {
@@ -63,8 +64,8 @@ Result<> ask_senders(ClusterLink& link, std::span<WatchedSender> senders, bool r
           error->code == Errc::not_found ? 0 : std::max<std::uint64_t>(1, sender.leaving);
       continue;
     }
-    sender.end = std::min(sender.end, backup::number_field(results[i], "end"));
-    sender.leaving = backup::number_field(results[i], "leaving");
+    sender.end = std::min(sender.end, number_in(results[i], "end"));
+    sender.leaving = number_in(results[i], "leaving");
     if (std::string full = backup::text_field(results[i], "refused_by"); !full.empty())
       sender.refused_by = std::move(full);
   }

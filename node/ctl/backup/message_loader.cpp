@@ -3,6 +3,7 @@
 #include <random>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/backup/json_fields.h"
 #include "node/message/contents_slice.h"
@@ -83,19 +84,19 @@ Result<> MessageLoader::load_in_parts(LoadTarget& target, std::string_view slice
 Result<> MessageLoader::send(const json::object& args, const std::vector<Item>& items) {
   const auto answer = link_.call("load_contents", args, {}, kLoadMs);
   if (!answer) return answer.error();
-  const json::array& results = backup::list_field(*answer, "queues");
+  const json::array& results = array_in(*answer, "queues");
   if (results.size() != items.size())
     return make_error(Errc::internal, "the node's answer to load_contents is not complete");
   for (std::size_t i = 0; i < items.size(); ++i) {
     LoadTarget& target = *items[i].target;
     if (auto error = item_error(results[i])) return about_queue(target.name, std::move(*error));
-    if (backup::flag_field(results[i], "staged")) continue;
-    if (backup::flag_field(results[i], "gap"))
+    if (flag_in(results[i], "staged")) continue;
+    if (flag_in(results[i], "gap"))
       return about_queue(
           target.name, make_error(Errc::unavailable, "it lacks messages that were loaded before"));
-    target.next = backup::number_field(results[i], "next");
-    target.held = backup::number_field(results[i], "messages");
-    target.published = backup::number_field(results[i], "published");
+    target.next = number_in(results[i], "next");
+    target.held = number_in(results[i], "messages");
+    target.published = number_in(results[i], "published");
   }
   return {};
 }

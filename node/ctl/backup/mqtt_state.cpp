@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/backup/json_fields.h"
 
 namespace warren::ctl {
@@ -13,9 +14,9 @@ Result<json::array> read_mqtt_state(ClusterLink& link, const std::optional<std::
   for (;;) {
     const auto page = link.call("read_mqtt_state", args);
     if (!page) return page.error();
-    for (const json::value& entry : backup::list_field(*page, "entries")) entries.push_back(entry);
-    if (backup::field(*page, "from_key").is_null()) return entries;
-    for (const char* key : {"from_vhost", "from_key"}) args[key] = backup::field(*page, key);
+    for (const json::value& entry : array_in(*page, "entries")) entries.push_back(entry);
+    if (value_in(*page, "from_key").is_null()) return entries;
+    for (const char* key : {"from_vhost", "from_key"}) args[key] = value_in(*page, key);
   }
 }
 
@@ -25,8 +26,7 @@ Result<> load_mqtt_state(ClusterLink& link, const json::array& entries) {
     json::array page;
     for (std::size_t bytes = 0;
          at != entries.end() && page.size() < kPageEntries && bytes < kPageBytes; ++at) {
-      if (const json::string* record = backup::field(*at, "record").if_string())
-        bytes += record->size();
+      if (const json::string* record = value_in(*at, "record").if_string()) bytes += record->size();
       page.push_back(*at);
     }
     json::object args;

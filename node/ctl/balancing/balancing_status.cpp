@@ -17,7 +17,7 @@ namespace {
 
 /// Returns "" for a size that is not known.
 std::string balancing_size(const json::value& object, std::string_view key) {
-  return find_at(object, key) == nullptr ? "" : size_text(number_in(object, key));
+  return member_in(object, key) == nullptr ? "" : size_text(number_in(object, key));
 }
 
 std::string balancing_words(const json::value& object, std::string_view key) {
@@ -34,7 +34,7 @@ void show_balancing_summary(std::ostream& out, const json::value& status) {
   out << "\n";
   if (const std::string obstacle = text_at(status, "obstacle"); !obstacle.empty())
     out << "The nodes are not evened out now, because " << obstacle << ".\n";
-  for (const json::value& problem : items_at(status, "problems"))
+  for (const json::value& problem : array_in(status, "problems"))
     out << "Problem: " << one_line(plain_text(problem)) << "\n";
   if (const std::uint64_t moves = number_in(status, "moves_left"); moves != 0)
     out << fmt::format("Left: {}, {}\n", count_text(moves, "move"),
@@ -45,7 +45,7 @@ void show_balancing_summary(std::ostream& out, const json::value& status) {
   const bool is_default = text_at(status, "rate_is_default") == "true";
   out << fmt::format("Rate: {}/s from each node ({})\n", balancing_size(status, "rate"),
                      is_default ? "warren.rebuild_rate" : "set_balancing_rate");
-  if (const json::value* totals = find_at(status, "totals"))
+  if (const json::value* totals = member_in(status, "totals"))
     out << fmt::format("Moved: copies {} ({}), leaders {}, failed {}\n", text_at(*totals, "copies"),
                        balancing_size(*totals, "bytes"), text_at(*totals, "leaders"),
                        text_at(*totals, "failed"));
@@ -97,9 +97,9 @@ int run_balancing_status(Context& context, const Invocation& invocation) {
   if (code != kExitOk || print_formatted(context, invocation, status)) return code;
   show_balancing_summary(context.world.out, status);
   if (text_at(status, "state") == "single_node") return kExitOk;
-  show_balancing_table(context, "Disc nodes", items_at(status, "nodes"), balancing_node_cells);
-  show_balancing_table(context, "Next moves", items_at(status, "moves"), balancing_move_cells);
-  show_balancing_table(context, "Left alone after moves by hand", items_at(status, "holds"),
+  show_balancing_table(context, "Disc nodes", array_in(status, "nodes"), balancing_node_cells);
+  show_balancing_table(context, "Next moves", array_in(status, "moves"), balancing_move_cells);
+  show_balancing_table(context, "Left alone after moves by hand", array_in(status, "holds"),
                        balancing_hold_cells);
   return kExitOk;
 }

@@ -66,7 +66,7 @@ class EmptyingWatch {
   Result<json::value> row_in(const json::value& status) const {
     if (text_at(status, "state") == "single_node")
       return make_error(Errc::conflict, "Only one disc node is left in the cluster.");
-    for (const json::value& row : items_at(status, "nodes")) {
+    for (const json::value& row : array_in(status, "nodes")) {
       if (text_at(row, "name") != node_) continue;
       if (const std::string state = text_at(row, "state"); state != "emptying" && state != "empty")
         return make_error(Errc::conflict,
@@ -85,12 +85,12 @@ class EmptyingWatch {
     if (state != "moving") {
       const std::string obstacle = text_at(status, "obstacle");
       return "some queues are changing, or need a node that is away" +
-             (obstacle.empty() || number_at(row, "waiting_copies") == 0 ? "" : "; " + obstacle);
+             (obstacle.empty() || integer_in(row, "waiting_copies") == 0 ? "" : "; " + obstacle);
     }
-    return fmt::format("{} and {} left, about {} s",
-                       count_text(number_in(status, "moves_left"), "move"),
-                       size_text(number_in(status, "bytes_left")),
-                       (number_at(status, "expected_end_ms") - number_at(status, "now_ms")) / 1000);
+    return fmt::format(
+        "{} and {} left, about {} s", count_text(number_in(status, "moves_left"), "move"),
+        size_text(number_in(status, "bytes_left")),
+        (integer_in(status, "expected_end_ms") - integer_in(status, "now_ms")) / 1000);
   }
 
   void show(const std::string& progress) {

@@ -14,10 +14,10 @@ namespace warren::ctl {
 namespace {
 
 std::string delayed_figures(const json::value& report) {
-  const bool cancels = find_at(report, "cancelled") != nullptr;
-  const std::int64_t total = number_at(report, "total");
+  const bool cancels = member_in(report, "cancelled") != nullptr;
+  const std::int64_t total = integer_in(report, "total");
   return fmt::format("{} {} of {} delayed {}", cancels ? "Cancelled" : "Released",
-                     number_at(report, cancels ? "cancelled" : "released"), total,
+                     integer_in(report, cancels ? "cancelled" : "released"), total,
                      total == 1 ? "message" : "messages");
 }
 
@@ -26,10 +26,10 @@ bool lacks_an_answer(const json::value& report) { return flag_in(report, "uncert
 /// One line for each part of the request that came too late.
 std::string delayed_shortfalls(const json::value& report) {
   std::string lines;
-  if (const std::int64_t late = number_at(report, "too_late"); late != 0)
+  if (const std::int64_t late = integer_in(report, "too_late"); late != 0)
     lines = fmt::format("Too late for {}, which {} due or released already\n", late,
                         late == 1 ? "was" : "were");
-  if (const json::value* ids = find_at(report, "not_found"); ids != nullptr && ids->is_array())
+  if (const json::value* ids = member_in(report, "not_found"); ids != nullptr && ids->is_array())
     for (const json::value& id : ids->get_array())
       lines += fmt::format("{}: no waiting message has the id '{}'\n",
                            lacks_an_answer(report) ? "Uncertain" : "Too late or unknown",
@@ -51,7 +51,7 @@ int run_change_delayed(Context& context, const Invocation& invocation) {
   const Outcome outcome =
       ask(context, invocation, call_args(invocation), [&](const json::object& row) {
         if (quiet || ++reports % kReportsPerLine != 0) return;
-        context.world.err << (number_at(row, "total") == 0
+        context.world.err << (integer_in(row, "total") == 0
                                   ? "Waiting for the leader of the exchange"
                                   : delayed_figures(row))
                           << " ...\n";

@@ -78,7 +78,7 @@ void ask_node(Context& context, const Invocation& invocation, Plugins& plugins) 
           plugins.running.insert(name);
       },
       kPluginMs);
-  const json::value* given = listed ? find_at(*listed, "enabled_by_variable") : nullptr;
+  const json::value* given = listed ? member_in(*listed, "enabled_by_variable") : nullptr;
   if (given == nullptr || !given->is_array()) return;
   plugins.by_variable = true;
   for (const json::value& name : given->get_array()) plugins.explicit_names.emplace(name.as_string());
@@ -160,7 +160,7 @@ int apply(Context& context, const Invocation& invocation, const Names& names,
   if (!done) return print_error(context, invocation, done.error());
   for (const auto& [key, word] :
        {std::pair{"started", "started"}, std::pair{"stopped", "stopped"}}) {
-    const json::value* list = find_at(*done, key);
+    const json::value* list = member_in(*done, key);
     if (list == nullptr || !list->is_array() || list->get_array().empty()) continue;
     tell(context, invocation, fmt::format("{} {} plugins.", word, list->get_array().size()));
   }

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/runners/show.h"
@@ -16,15 +17,15 @@ namespace {
 
 std::string joined_texts(const json::value& group, std::string_view key, std::string_view quote) {
   std::string out;
-  for (const json::value& item : items_at(group, key))
+  for (const json::value& item : array_in(group, key))
     out +=
         fmt::format("{}{}{}{}", out.empty() ? "" : ", ", quote, one_line(item.as_string()), quote);
   return out;
 }
 
 std::string effect_group_text(const json::value& group) {
-  const std::int64_t count = number_at(group, "count");
-  const std::int64_t unnamed = count - std::ssize(items_at(group, "names"));
+  const std::int64_t count = integer_in(group, "count");
+  const std::int64_t unnamed = count - std::ssize(array_in(group, "names"));
   std::string out =
       fmt::format("{} {}{} in vhost '{}': {}{}\n  {}\n", count, text_at(group, "kind"),
                   count == 1 ? "" : "s", text_at(group, "vhost"), joined_texts(group, "names", "'"),
@@ -33,7 +34,7 @@ std::string effect_group_text(const json::value& group) {
        {std::pair{"lost_keys", "Lost keys"}, {"new_values", "New values"}})
     if (const std::string list = joined_texts(group, key, ""); !list.empty())
       out += fmt::format("  {}: {}\n", title, list);
-  for (const json::value& risk : items_at(group, "risks"))
+  for (const json::value& risk : array_in(group, "risks"))
     out += fmt::format("  Risk: {}\n", std::string_view(risk.as_string()));
   return out;
 }
@@ -42,13 +43,13 @@ std::string effect_group_text(const json::value& group) {
 void print_policy_effects(Context& context, const json::value& effects, bool is_dry_run) {
   std::ostream& out = is_dry_run ? context.world.out : context.world.err;
   const char* prefix = is_dry_run ? "" : "Warning: ";
-  for (const json::value& group : items_at(effects, "groups"))
+  for (const json::value& group : array_in(effects, "groups"))
     if (is_dry_run || group.at("warning") == true) out << prefix << effect_group_text(group);
-  if (const std::int64_t more = number_at(effects, is_dry_run ? "unlisted" : "unlisted_warnings"))
+  if (const std::int64_t more = integer_in(effects, is_dry_run ? "unlisted" : "unlisted_warnings"))
     out << prefix << more << " more queues and exchanges are affected in other ways.\n";
   if (effects.at("complete") != true)
     out << prefix << "The report is incomplete, because not all queues could be looked at.\n";
-  else if (is_dry_run && items_at(effects, "groups").empty())
+  else if (is_dry_run && array_in(effects, "groups").empty())
     out << "The policies of no existing queue or exchange would change.\n";
 }
 
@@ -58,7 +59,7 @@ int print_policy_outcome(Context& context, const Invocation& invocation, const O
   json::object fields = outcome.result.is_object() ? outcome.result.get_object() : json::object();
   const json::value effects = std::exchange(fields["policy_effects"], nullptr);
   // Scripts compare the answer of a change without warnings with RabbitMQ's.
-  const auto& groups = items_at(effects, "groups");
+  const auto& groups = array_in(effects, "groups");
   if (is_dry_run || (!groups.empty() && groups.front().at("warning") == true))
     fields["policy_effects"] = effects;
   else
@@ -70,7 +71,7 @@ int print_policy_outcome(Context& context, const Invocation& invocation, const O
 }
 
 void print_import_preview(Context& context, const json::value& preview) {
-  const auto& changes = items_at(preview, "changes");
+  const auto& changes = array_in(preview, "changes");
   for (const json::value& change : changes) {
     const std::string vhost = text_at(change, "vhost");
     context.world.out << printable(fmt::format("Would {} {} '{}'{}", text_at(change, "action"),
@@ -78,7 +79,7 @@ void print_import_preview(Context& context, const json::value& preview) {
                                                vhost.empty() ? "" : " in vhost '" + vhost + "'"))
                       << "\n";
   }
-  if (const std::int64_t more = number_at(preview, "total") - std::ssize(changes); more > 0)
+  if (const std::int64_t more = integer_in(preview, "total") - std::ssize(changes); more > 0)
     context.world.out << "Would make " << more << " more changes\n";
 }
 

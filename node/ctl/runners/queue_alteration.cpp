@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/runners/show.h"
@@ -53,19 +54,19 @@ std::optional<json::object> read_assignments(const json::array& words) {
 
 std::string alteration_details(const json::value& report) {
   std::string out;
-  for (const json::value& change : items_at(report, "changes")) {
+  for (const json::value& change : array_in(report, "changes")) {
     const auto shown = [&](std::string_view key) {
-      const json::value* value = find_at(change, key);
+      const json::value* value = member_in(change, key);
       return value == nullptr ? std::string("(none)") : json_text(*value);
     };
     out +=
         fmt::format("  {}: {} -> {}\n", text_at(change, "name"), shown("before"), shown("after"));
   }
-  if (const std::int64_t ended = number_at(report, "ended_former"); ended != 0)
+  if (const std::int64_t ended = integer_in(report, "ended_former"); ended != 0)
     out += fmt::format("  Sets of former arguments that end: {}\n", ended);
-  for (const json::value& risk : items_at(report, "risks"))
+  for (const json::value& risk : array_in(report, "risks"))
     out += fmt::format("  Risk: {}\n", one_line(risk.as_string()));
-  for (const json::value& note : items_at(report, "notes"))
+  for (const json::value& note : array_in(report, "notes"))
     out += fmt::format("  Note: {}\n", one_line(note.as_string()));
   for (const char* key : {"reason", "other_way"})
     if (const std::string text = text_at(report, key); !text.empty())
@@ -139,9 +140,9 @@ int alter_in_batches(Context& context, const Invocation& invocation, json::objec
       return outcome.exit;
     }
     if (args.contains("name")) output.add(outcome.result);
-    for (const json::value& report : items_at(outcome.result, "queues")) output.add(report);
+    for (const json::value& report : array_in(outcome.result, "queues")) output.add(report);
     context.world.out.flush();
-    const json::value* next = find_at(outcome.result, "next");
+    const json::value* next = member_in(outcome.result, "next");
     if (next == nullptr) break;
     args["after"] = *next;
   }

@@ -7,6 +7,7 @@
 #include <ostream>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/ctl/invocation/row_printer.h"
 #include "node/ctl/invocation/time_argument.h"
 #include "node/ctl/output/format.h"
@@ -93,14 +94,14 @@ class MessageMover {
     for (bool has_more = true; has_more;) {
       const Outcome outcome = ask(context_, invocation_, choice);
       if (outcome.exit != kExitOk) return outcome.exit;
-      moved_ += number_at(outcome.result, "moved");
-      missing_ += number_at(outcome.result, "missing");
+      moved_ += integer_in(outcome.result, "moved");
+      missing_ += integer_in(outcome.result, "missing");
       has_more = text_at(outcome.result, "more") == "true";
-      for (const char* key : {"from", "until"}) choice[key] = number_at(outcome.result, key);
+      for (const char* key : {"from", "until"}) choice[key] = integer_in(outcome.result, key);
       if (json::value* ids = choice.if_contains("ids")) {
         json::array& left = ids->as_array();
         left.erase(left.begin(),
-                   left.begin() + std::min(number_at(outcome.result, "at"), std::ssize(left)));
+                   left.begin() + std::min(integer_in(outcome.result, "at"), std::ssize(left)));
       }
       progress_.report(figures());
     }
@@ -146,7 +147,7 @@ class MessageMover {
 
 int run_list_messages(Context& context, const Invocation& invocation) {
   json::object args = call_args(invocation);
-  std::int64_t rows_left = args.contains("limit") ? number_at(args, "limit") : 100;
+  std::int64_t rows_left = args.contains("limit") ? integer_in(args, "limit") : 100;
   if (rows_left < 1)
     return usage_error(context, invocation, "Error (argument validation): --limit must be above 0");
   if (!args.contains("truncate")) args["truncate"] = 64;
@@ -172,7 +173,7 @@ int run_list_messages(Context& context, const Invocation& invocation) {
 
 int run_move_messages(Context& context, const Invocation& invocation) {
   const json::value given = invocation.args;
-  const json::array& ids = items_at(given, "ids");
+  const json::array& ids = array_in(given, "ids");
   const bool by_text = !invocation.text("text").empty();
   if (int{invocation.flag("all")} + int{by_text} + int{!ids.empty()} != 1)
     return usage_error(

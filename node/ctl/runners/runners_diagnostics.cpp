@@ -58,7 +58,7 @@ int refuse_stopped_app(Context& context, const Invocation& invocation) {
 
 std::string numbers(const json::array& listeners) {
   std::set<std::int64_t> ports;
-  for (const json::value& listener : listeners) ports.insert(number_at(listener, "port"));
+  for (const json::value& listener : listeners) ports.insert(integer_in(listener, "port"));
   std::string out;
   for (const std::int64_t port : ports) out += fmt::format("{}{}", out.empty() ? "" : ", ", port);
   return out;
@@ -217,7 +217,7 @@ int run_check_ports(Context& context, const Invocation& invocation) {
     const bool any =
         interface.empty() || interface == "[::]" || interface == "0.0.0.0" || interface == "::";
     if (address.empty()) address = any ? host_of(context.node) : interface;
-    const auto port = static_cast<std::uint16_t>(number_at(listener, "port"));
+    const auto port = static_cast<std::uint16_t>(integer_in(listener, "port"));
     // A node of this host is reached without a look-up.
     const bool is_local = any && invocation.text("address").empty() &&
                           transport::find_node(context.node, context.world.registry);
@@ -264,8 +264,8 @@ int run_check_listener(Context& context, const Invocation& invocation) {
   bool found = false;
   for (const json::value& listener : listeners) {
     protocols.insert(text_at(listener, "protocol"));
-    if (const json::value* value = find_at(listener, key)) present.push_back(*value);
-    found = found || (by_port ? std::to_string(number_at(listener, "port")) == wanted
+    if (const json::value* value = member_in(listener, key)) present.push_back(*value);
+    found = found || (by_port ? std::to_string(integer_in(listener, "port")) == wanted
                               : text_at(listener, "protocol") == wanted);
   }
   if (found) {

@@ -155,7 +155,7 @@ int run_certificates(Context& context, const Invocation& invocation) {
     for (const char* key : {"cacertfile", "certfile", "interface"})
       add(key, Term::binary(exact_text_at(listener, key)));
     add("node", Term::atom(text_at(listener, "node")));
-    add("port", Term::number(std::to_string(number_at(listener, "port"))));
+    add("port", Term::number(std::to_string(integer_in(listener, "port"))));
     add("protocol", Term::atom(text_at(listener, "protocol")));
     add("purpose", Term::binary(exact_text_at(listener, "purpose")));
     maps.push_back(Term::map(std::move(parts)));

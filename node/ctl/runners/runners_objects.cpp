@@ -16,6 +16,7 @@
 #include "base/json_text.h"
 #include "base/lenient_json.h"
 #include "base/plumbing/durable_file.h"
+#include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/config/formats/text_file.h"
@@ -51,7 +52,7 @@ int run_counted(Context& context, const Invocation& invocation, const std::strin
   const Outcome outcome = ask(context, said, std::move(args));
   if (outcome.exit != kExitOk) return outcome.exit;
   if (print_formatted(context, invocation, outcome.result)) return kExitOk;
-  context.world.out << text.replace(text.find("{}"), 2, std::to_string(number_at(outcome.result, key)))
+  context.world.out << text.replace(text.find("{}"), 2, std::to_string(integer_in(outcome.result, key)))
                     << "\n";
   return kExitOk;
 }
@@ -114,7 +115,7 @@ int run_close_connection(Context& context, const Invocation& invocation) {
   const Outcome outcome = ask(context, invocation, call_args(invocation));
   if (outcome.exit != kExitOk) return outcome.exit;
   const std::string pid = invocation.text("pid");
-  if (number_at(outcome.result, "closed") == 0 && !pid.starts_with('<'))
+  if (integer_in(outcome.result, "closed") == 0 && !pid.starts_with('<'))
     return print_error(context, invocation,
                        make_error(Errc::not_found, fmt::format("'{}' is neither the pid nor the name of a connection", pid)));
   (void)print_formatted(context, invocation, outcome.result);

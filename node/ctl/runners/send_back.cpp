@@ -13,11 +13,11 @@ namespace warren::ctl {
 namespace {
 
 std::string send_back_figures(const json::value& report, bool dry_run) {
-  const std::int64_t total = number_at(report, "total");
+  const std::int64_t total = integer_in(report, "total");
   return fmt::format("{} {} of {} {}; {} kept, {} missing",
-                     dry_run ? "Would send back" : "Sent back", number_at(report, "sent"), total,
-                     total == 1 ? "message" : "messages", number_at(report, "kept"),
-                     number_at(report, "missing"));
+                     dry_run ? "Would send back" : "Sent back", integer_in(report, "sent"), total,
+                     total == 1 ? "message" : "messages", integer_in(report, "kept"),
+                     integer_in(report, "missing"));
 }
 
 void show_send_back_report(std::ostream& out, const json::value& report, bool dry_run) {
@@ -26,7 +26,7 @@ void show_send_back_report(std::ostream& out, const json::value& report, bool dr
     // A publisher may have chosen the name, so its control characters are escaped.
     const std::string name = exact_text_at(row, "queue"), outcome = text_at(row, "outcome");
     const std::string queue = name.empty() ? "other queues" : json_text(json::value(name));
-    out << "  " << number_at(row, "messages");
+    out << "  " << integer_in(row, "messages");
     if (outcome == "sent")
       out << " to " << queue << "\n";
     else
@@ -57,8 +57,8 @@ int run_send_back(Context& context, const Invocation& invocation) {
     show_send_back_report(context.world.out, outcome.result, dry_run);
   if (const std::string reason = text_at(outcome.result, "reason"); !reason.empty())
     return print_error(context, invocation, make_error(Errc::cancelled, "interrupted: " + reason));
-  const bool lacks_named = !invocation.flag("all") && number_at(outcome.result, "missing") != 0;
-  return number_at(outcome.result, "kept") != 0 || lacks_named ? kExitUnavailable : kExitOk;
+  const bool lacks_named = !invocation.flag("all") && integer_in(outcome.result, "missing") != 0;
+  return integer_in(outcome.result, "kept") != 0 || lacks_named ? kExitUnavailable : kExitOk;
 }
 
 }  // namespace warren::ctl

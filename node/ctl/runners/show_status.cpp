@@ -39,11 +39,11 @@ std::string size_text(std::int64_t bytes, std::string_view unit) {
 }
 
 double total_of(const json::value& memory) {
-  const json::value* total = find_at(memory, "total");
+  const json::value* total = member_in(memory, "total");
   if (total == nullptr) return 0;
-  if (!total->is_object()) return static_cast<double>(number_at(memory, "total"));
+  if (!total->is_object()) return static_cast<double>(integer_in(memory, "total"));
   const std::string strategy = text_at(memory, "strategy");
-  return static_cast<double>(number_at(*total, strategy.empty() ? "rss" : strategy));
+  return static_cast<double>(integer_in(*total, strategy.empty() ? "rss" : strategy));
 }
 
 /// A heading and a line for each object of the array at `key`; empty if there is none.
@@ -60,7 +60,7 @@ std::string section(const json::value& report, std::string_view key, std::string
 std::string client_lines(const json::value& report, std::string_view unit) {
   return section(report, "largest_clients", "Largest clients", [unit](const json::value& row) {
     const std::string given = text_at(row, "user_provided_name");
-    return fmt::format("{}: user '{}' on {}{}", size_text(number_at(row, "memory"), unit),
+    return fmt::format("{}: user '{}' on {}{}", size_text(integer_in(row, "memory"), unit),
                        text_at(row, "user"), text_at(row, "name"),
                        given.empty() ? "" : " (" + given + ")");
   });
@@ -68,12 +68,12 @@ std::string client_lines(const json::value& report, std::string_view unit) {
 
 std::string budget_lines(const json::value& report, std::string_view unit) {
   const std::string heading = fmt::format("Shares of the budget of {} (the memory limit is {})",
-                                          size_text(number_at(report, "budget"), unit),
-                                          size_text(number_at(report, "limit"), unit));
+                                          size_text(integer_in(report, "budget"), unit),
+                                          size_text(integer_in(report, "limit"), unit));
   return section(report, "uses", heading, [unit](const json::value& row) {
     return fmt::format("{} uses {} of {}", text_at(row, "name"),
-                       size_text(number_at(row, "used"), unit),
-                       size_text(number_at(row, "share"), unit));
+                       size_text(integer_in(row, "used"), unit),
+                       size_text(integer_in(row, "share"), unit));
   });
 }
 
@@ -96,13 +96,13 @@ class Page {
     out_ += (bold_ ? fmt::format("\x1b[1m{}\x1b[0m", title) : std::string(title)) + "\n\n";
   }
   void fact(std::string_view title, std::string_view key) {
-    if (find_at(status_, key) != nullptr) line(title, text_at(status_, key));
+    if (member_in(status_, key) != nullptr) line(title, text_at(status_, key));
   }
   void line(std::string_view title, std::string_view value) {
     out_ += fmt::format("{}: {}\n", title, value);
   }
   void text(std::string_view lines) { out_ += lines; }
-  bool has(std::string_view key) const { return find_at(status_, key) != nullptr; }
+  bool has(std::string_view key) const { return member_in(status_, key) != nullptr; }
   std::string take() { return std::move(out_); }
 
  private:
@@ -122,9 +122,9 @@ void put_runtime(Page& page, const json::value& status) {
   page.fact("Node name", "node");
   page.fact("Erlang configuration", "erlang_version");
   page.fact("Crypto library", "crypto_lib_version");
-  if (const json::value* processes = find_at(status, "processes")) {
-    page.line("Erlang processes", fmt::format("{} used, {} limit", number_at(*processes, "used"),
-                                              number_at(*processes, "limit")));
+  if (const json::value* processes = member_in(status, "processes")) {
+    page.line("Erlang processes", fmt::format("{} used, {} limit", integer_in(*processes, "used"),
+                                              integer_in(*processes, "limit")));
   }
   page.fact("Scheduler run queue", "run_queue");
   page.fact("Cluster heartbeat timeout (net_ticktime)", "net_ticktime");
@@ -134,10 +134,11 @@ void put_runtime(Page& page, const json::value& status) {
 }
 
 std::string watermark_text(const json::value& status, std::string_view unit) {
-  const json::value* setting = find_at(status, "vm_memory_high_watermark_setting");
-  const std::string computed = size_text(number_at(status, "vm_memory_high_watermark_limit"), unit);
+  const json::value* setting = member_in(status, "vm_memory_high_watermark_setting");
+  const std::string computed =
+      size_text(integer_in(status, "vm_memory_high_watermark_limit"), unit);
   if (setting == nullptr) return computed;
-  if (find_at(*setting, "relative") != nullptr) {
+  if (member_in(*setting, "relative") != nullptr) {
     return fmt::format("{} of available memory, computed to: {}", text_at(*setting, "relative"),
                        computed);
   }
@@ -145,7 +146,7 @@ std::string watermark_text(const json::value& status, std::string_view unit) {
 }
 
 void put_memory(Page& page, const json::value& status, std::string_view unit) {
-  const json::value* memory = find_at(status, "memory");
+  const json::value* memory = member_in(status, "memory");
   if (memory == nullptr) return;
   page.heading("Memory");
   page.line("Total memory used", size_text(static_cast<std::int64_t>(total_of(*memory)), unit));
@@ -153,24 +154,24 @@ void put_memory(Page& page, const json::value& status, std::string_view unit) {
   if (page.has("vm_memory_high_watermark_limit"))
     page.line("Memory high watermark setting", watermark_text(status, unit));
   if (page.has("memory_limit"))
-    page.line("Memory limit", size_text(number_at(status, "memory_limit"), unit));
+    page.line("Memory limit", size_text(integer_in(status, "memory_limit"), unit));
   page.text("\n" + memory_lines(*memory, unit, true) + client_lines(status, unit));
 }
 
 void put_resources(Page& page, const json::value& status, std::string_view unit) {
-  if (const json::value* files = find_at(status, "file_descriptors")) {
+  if (const json::value* files = member_in(status, "file_descriptors")) {
     page.heading("File Descriptors");
     page.text(fmt::format("Total: {}, limit: {}\nSockets: {}, limit: {}\n",
-                          number_at(*files, "total_used"), number_at(*files, "total_limit"),
-                          number_at(*files, "sockets_used"), number_at(*files, "sockets_limit")));
+                          integer_in(*files, "total_used"), integer_in(*files, "total_limit"),
+                          integer_in(*files, "sockets_used"), integer_in(*files, "sockets_limit")));
   }
   if (page.has("disk_free")) {
     page.heading("Free Disk Space");
     page.line("Low free disk space watermark",
-              size_text(number_at(status, "disk_free_limit"), unit));
-    page.line("Free disk space", size_text(number_at(status, "disk_free"), unit));
+              size_text(integer_in(status, "disk_free_limit"), unit));
+    page.line("Free disk space", size_text(integer_in(status, "disk_free"), unit));
   }
-  if (const json::value* totals = find_at(status, "totals")) {
+  if (const json::value* totals = member_in(status, "totals")) {
     page.heading("Totals");
     page.line("Connection count", text_at(*totals, "connection_count"));
     page.line("Queue count", text_at(*totals, "queue_count"));
@@ -189,7 +190,7 @@ json::object memory_shares(const json::value& memory) {
   json::object shares;
   for (const auto& part : memory.as_object()) {
     if (part.key() == "total" || !part.value().is_number()) continue;
-    const std::int64_t bytes = number_at(memory, part.key());
+    const std::int64_t bytes = integer_in(memory, part.key());
     const double percentage = std::round(static_cast<double>(bytes) / total * 10'000) / 100;
     shares[part.key()] = json::object{{"bytes", bytes}, {"percentage", percentage}};
   }
@@ -208,7 +209,7 @@ std::string memory_lines(const json::value& memory, std::string_view unit, bool 
   if (const json::object* object = memory.if_object()) {
     for (const auto& item : *object) {
       if (item.key() == "total" || item.key() == "strategy" || !item.value().is_number()) continue;
-      parts.emplace_back(item.key(), number_at(memory, item.key()));
+      parts.emplace_back(item.key(), integer_in(memory, item.key()));
     }
   }
   std::stable_sort(parts.begin(), parts.end(),
@@ -280,7 +281,7 @@ int run_memory_breakdown(Context& context, const Invocation& invocation) {
   const Outcome outcome = ask(context, invocation, {{"timeout_ms", timeout_of(invocation)}});
   if (outcome.exit != kExitOk) return outcome.exit;
   json::object whole = object_in(outcome.result, "memory");
-  if (const json::value* total = find_at(outcome.result, "total")) whole["total"] = *total;
+  if (const json::value* total = member_in(outcome.result, "total")) whole["total"] = *total;
   if (print_success(context, invocation, outcome.result, memory_shares(whole))) return kExitOk;
   context.world.out << memory_lines(whole, unit, false);
   // Scripts read the parts from the quiet output, one on each line.
@@ -294,11 +295,11 @@ int run_environment(Context& context, const Invocation& invocation) {
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   const Outcome outcome = ask(context, invocation, {{"timeout_ms", timeout_of(invocation)}});
   if (outcome.exit != kExitOk) return outcome.exit;
-  const json::value* settings = find_at(outcome.result, "settings");
+  const json::value* settings = member_in(outcome.result, "settings");
   if (invocation.globals.formatter == "erlang" && settings != nullptr && settings->is_array()) {
     std::vector<Term> pairs;
     for (const json::value& setting : settings->get_array()) {
-      const json::value* value = find_at(setting, "value");
+      const json::value* value = member_in(setting, "value");
       const std::string text = value == nullptr     ? ""
                                : value->is_string() ? std::string(value->get_string())
                                                     : json::serialize(*value);

@@ -4,6 +4,7 @@
 
 #include <ostream>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/format.h"
@@ -12,7 +13,7 @@
 namespace warren::ctl {
 
 std::string verdict_text(const json::value& verdict) {
-  const json::array& findings = items_at(verdict, "findings");
+  const json::array& findings = array_in(verdict, "findings");
   std::string out = text_at(verdict, "text") + (findings.empty() ? "\n" : ":\n");
   for (const json::value& finding : findings) {
     out += "- " + text_at(finding, "text") + "\n";
@@ -24,7 +25,7 @@ std::string verdict_text(const json::value& verdict) {
   if (const std::string nodes = text_at(verdict, "can_lose"); !nodes.empty())
     out +=
         fmt::format("The cluster can lose {} more {}.\n", nodes, nodes == "1" ? "node" : "nodes");
-  for (const json::value& what : items_at(verdict, "unexamined"))
+  for (const json::value& what : array_in(verdict, "unexamined"))
     out += "Not examined: " + one_line(plain_text(what)) + "\n";
   return out;
 }

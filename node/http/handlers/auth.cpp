@@ -1,6 +1,7 @@
 // Logging in to and out of the management page, and the list of login attempts to the broker.
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/control/admin_values.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
@@ -31,8 +32,8 @@ bool read_login(const CallRef& call, std::string& name, std::string& password) {
   } else {
     json::object body;
     if (!call->read_body(body)) return false;
-    name = text_at(body, "username");
-    password = text_at(body, "password");
+    name = text_view_in(body, "username");
+    password = text_view_in(body, "password");
   }
   if (!name.empty()) return true;
   call->fail(400, "bad_request", "username and password are missing");

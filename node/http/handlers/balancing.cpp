@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
 
@@ -17,7 +18,8 @@ void hide_foreign_queue_names(Call& call, json::value* rows) {
   if (rows == nullptr || !rows->is_array()) return;
   for (json::value& item : rows->get_array()) {
     json::object* const row = item.if_object();
-    if (row == nullptr || !row->contains("vhost") || call.sees(text_at(*row, "vhost"))) continue;
+    if (row == nullptr || !row->contains("vhost") || call.sees(text_view_in(*row, "vhost")))
+      continue;
     row->erase("vhost");
     row->erase("name");
   }

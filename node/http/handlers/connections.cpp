@@ -12,10 +12,11 @@ namespace json = boost::json;
 
 bool connection_shown(const CallRef& call, const json::object& row) {
   if (!flag_in(row, "opened", true)) return false;
-  if (call->parameters.contains("vhost") && text_at(row, "vhost") != call->at("vhost"))
+  if (call->parameters.contains("vhost") && text_view_in(row, "vhost") != call->at("vhost"))
     return false;
-  if (call->parameters.contains("user") && text_at(row, "user") != call->at("user")) return false;
-  return call->has_tag(Tag::monitoring) || text_at(row, "user") == call->user.name;
+  if (call->parameters.contains("user") && text_view_in(row, "user") != call->at("user"))
+    return false;
+  return call->has_tag(Tag::monitoring) || text_view_in(row, "user") == call->user.name;
 }
 
 namespace {
@@ -56,7 +57,7 @@ void find_connection(const CallRef& call, std::function<void(const json::object&
       {"list_connections",
        of_one_connection(call->at("name"), call->with_rates(std::move(arguments)))},
       [call, found](const json::object& row) {
-        if (!*found && text_at(row, "name") == call->at("name") && connection_shown(call, row))
+        if (!*found && text_view_in(row, "name") == call->at("name") && connection_shown(call, row))
           *found = row;
       },
       [call, found, then = std::move(then)] { *found ? then(**found) : call->not_found(); });
@@ -93,13 +94,13 @@ void connection_sessions(const CallRef& call) {
 
 void delete_connection(const CallRef& call) {
   find_connection(call, [call](const json::object& row) {
-    if (!call->has_tag(Tag::administrator) && text_at(row, "user") != call->user.name)
+    if (!call->has_tag(Tag::administrator) && text_view_in(row, "user") != call->user.name)
       return call->fail(401, "not_authorised", "User not authorised to close this connection");
     // The pid identifies the connection, because two nodes may have connections of the same name.
     call->run("close_connection",
-              {{"pid", text_at(row, "pid")},
-               {"connection", text_at(row, "name")},
-               {"username", text_at(row, "user")},
+              {{"pid", text_view_in(row, "pid")},
+               {"connection", text_view_in(row, "name")},
+               {"username", text_view_in(row, "user")},
                {"reason", close_reason(call)}},
               [call] { call->no_content(); });
   });
@@ -119,14 +120,15 @@ void connection_channels(const CallRef& call) {
   call->each(
       {"list_connections", of_one_connection(call->at("name"), {})},
       [call, there](const json::object& row) {
-        *there =
-            *there || (text_at(row, "name") == call->at("name") && connection_shown(call, row));
+        *there = *there ||
+                 (text_view_in(row, "name") == call->at("name") && connection_shown(call, row));
       },
       both);
   call->each(
       {"list_channels", of_one_connection(call->at("name"), call->with_rates({}))},
       [call, channels](const json::object& row) {
-        if (connection_shown(call, row) && connection_of(text_at(row, "name")) == call->at("name"))
+        if (connection_shown(call, row) &&
+            connection_of(text_view_in(row, "name")) == call->at("name"))
           channels->push_back(channel_json(row));
       },
       both);
@@ -145,21 +147,22 @@ void get_channel(const CallRef& call) {
     if (!*channel) return call->not_found();
     json::array own;
     for (auto& consumer : *consumers)
-      if (text_at(consumer.get_object(), "node") == text_at(**channel, "node"))
+      if (text_view_in(consumer.get_object(), "node") == text_view_in(**channel, "node"))
         own.push_back(std::move(consumer));
     answer_with_consumers(call, std::move(**channel), std::move(own));
   });
   call->each(
       {"list_channels", of_one_connection(connection, call->with_rates({}))},
       [call, channel](const json::object& row) {
-        if (!*channel && text_at(row, "name") == call->at("name") && connection_shown(call, row))
+        if (!*channel && text_view_in(row, "name") == call->at("name") &&
+            connection_shown(call, row))
           *channel = channel_json(row);
       },
       both);
   call->each(
       {"list_consumers", of_one_connection(connection, {{"all_vhosts", true}})},
       [call, consumers](const json::object& row) {
-        if (text_at(row, "channel_name") == call->at("name")) consumers->push_back(row);
+        if (text_view_in(row, "channel_name") == call->at("name")) consumers->push_back(row);
       },
       both);
 }
@@ -173,7 +176,7 @@ void list_consumers(const CallRef& call) {
   list_selected(
       call, {"list_consumers", std::move(arguments)},
       [call](const json::object& row) -> std::optional<json::object> {
-        if (!watches(call, text_at(row, "vhost")) || !connection_shown(call, row))
+        if (!watches(call, text_view_in(row, "vhost")) || !connection_shown(call, row))
           return std::nullopt;
         return consumer_json(row);
       },

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/plumbing/json_reader.h"
 #include "node/access/remote_login.h"
 #include "node/clients/topic_rights.h"
 #include "node/federation/upstream.h"
@@ -16,7 +17,7 @@ namespace {
 
 /// Returns nothing if the path or the user's permissions exclude the link.
 std::optional<json::object> shown_link(Call& call, const json::object& row) {
-  const std::string wanted = call.at("vhost"), vhost(text_at(row, "vhost"));
+  const std::string wanted = call.at("vhost"), vhost(text_view_in(row, "vhost"));
   if ((!wanted.empty() && vhost != wanted) || !call.sees(vhost)) return std::nullopt;
   json::object out;
   for (const auto& [key, value] : row) out[key == "last_changed" ? "timestamp" : key] = value;
@@ -64,7 +65,7 @@ void get_federation_link(const CallRef& call) {
   call->each(
       {"list_federation_links", {}},
       [call, found](const json::object& row) {
-        if (text_at(row, "id") == call->at("id")) *found = shown_link(*call, row);
+        if (text_view_in(row, "id") == call->at("id")) *found = shown_link(*call, row);
       },
       [call, found] { *found ? call->ok(**found) : call->not_found(); });
 }

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 #include "cluster/membership/readiness.h"
 #include "node/http/handlers/handlers.h"
@@ -54,8 +55,8 @@ void check_by(const CallRef& call, const char* method) {
     if (!came.error) return check_passes(call);
     json::array queues;
     for (const auto& row : came.rows) {
-      const std::string vhost(text_at(row.as_object(), "vhost"));
-      const std::string name(text_at(row.as_object(), "name"));
+      const std::string vhost(text_view_in(row.as_object(), "vhost"));
+      const std::string name(text_view_in(row.as_object(), "name"));
       if (!watches(call, vhost)) continue;
       queues.push_back(
           json::object{{"name", name},
@@ -203,7 +204,7 @@ void check_elected_leaders(const CallRef& call) {
         if (came.error && came.rows.empty()) return call->fail(*came.error);
         json::array queues;
         for (const auto& row : came.rows) {
-          const std::string vhost(text_at(row.as_object(), "vhost"));
+          const std::string vhost(text_view_in(row.as_object(), "vhost"));
           if (!call->sees(vhost)) continue;
           queues.push_back(
               json::object{{"name", row.at("name")}, {"virtual_host", vhost}, {"type", "quorum"}});

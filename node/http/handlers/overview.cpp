@@ -1,5 +1,6 @@
 // The routes for the overview and the nodes.
 
+#include "base/plumbing/json_reader.h"
 #include "base/release.h"
 #include "node/broker/publish_holds.h"
 #include "node/control/admin_values.h"
@@ -21,10 +22,10 @@ json::array listener_rows(const json::array& listeners) {
   json::array out;
   for (const auto& value : listeners)
     if (const auto* row = value.if_object())
-      out.push_back(json::object{{"node", text_at(*row, "node")},
-                                 {"protocol", text_at(*row, "protocol")},
-                                 {"ip_address", text_at(*row, "interface")},
-                                 {"port", number_at(*row, "port")},
+      out.push_back(json::object{{"node", text_view_in(*row, "node")},
+                                 {"protocol", text_view_in(*row, "protocol")},
+                                 {"ip_address", text_view_in(*row, "interface")},
+                                 {"port", number_in(*row, "port")},
                                  {"socket_opts", json::object{}}});
   return out;
 }
@@ -32,7 +33,7 @@ json::array listener_rows(const json::array& listeners) {
 /// Null: there is no such node.
 const json::object* row_of(const json::array& nodes, std::string_view name) {
   for (const auto& node : nodes)
-    if (const auto* row = node.if_object(); row != nullptr && text_at(*row, "name") == name)
+    if (const auto* row = node.if_object(); row != nullptr && text_view_in(*row, "name") == name)
       return row;
   return nullptr;
 }
@@ -223,7 +224,7 @@ void with_memory(const CallRef& call, std::function<void(json::value, const json
               json::object out = memory->get_object();
               for (const char* part : kMemoryParts) out.emplace(part, 0);
               out["strategy"] = "rss";
-              const std::uint64_t total = number_at(*parts, "total");
+              const std::uint64_t total = number_in(*parts, "total");
               out["total"] = json::object{{"rss", total}, {"allocated", total}, {"erlang", total}};
               then(std::move(out), *parts);
             });
@@ -234,10 +235,10 @@ json::value relative(const json::value& memory) {
   const auto* parts = memory.if_object();
   if (parts == nullptr) return memory;
   const std::uint64_t total =
-      std::max<std::uint64_t>(1, number_at(parts->at("total").as_object(), "rss"));
+      std::max<std::uint64_t>(1, number_in(parts->at("total").as_object(), "rss"));
   json::object out{{"total", 100}};
   for (const auto& [name, bytes] : *parts)
-    if (bytes.is_number()) out[name] = (100 * number_at(*parts, name) + total - 1) / total;
+    if (bytes.is_number()) out[name] = (100 * number_in(*parts, name) + total - 1) / total;
   return out;
 }
 

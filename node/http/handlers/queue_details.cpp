@@ -45,10 +45,11 @@ bool needs_counts(const CallRef& call) {
 /// Names a count that the request needs and the row lacks; empty if there is none.
 std::string missing_count(const CallRef& call, const json::object& row) {
   if (!row.contains("counts") || !needs_counts(call)) return "";
-  if (text_at(row, "counts") == "unknown") return "messages";
+  if (text_view_in(row, "counts") == "unknown") return "messages";
   const auto query = ListQuery::read(call->request);
   // The log of a stream does not record consumers, so its copies know nothing about them.
-  if (!query || query->columns.empty()) return text_at(row, "type") == "stream" ? "consumers" : "";
+  if (!query || query->columns.empty())
+    return text_view_in(row, "type") == "stream" ? "consumers" : "";
   for (const auto& path : query->columns) {
     const std::string& name = path.front();
     const bool is_count =
@@ -60,7 +61,7 @@ std::string missing_count(const CallRef& call, const json::object& row) {
 
 /// Any running copy may be elected, because a witness can have the deciding vote.
 bool expects_leader(const CallRef& call, const json::object& row) {
-  const auto since = static_cast<Millis>(number_at(row, "stale_since"));
+  const auto since = static_cast<Millis>(number_in(row, "stale_since"));
   return !array_in(row, "online").empty() &&
          (since == 0 || call->node.loop().wall_ms() - since < kLastingOutageMs);
 }
@@ -71,7 +72,7 @@ void answer_with_queue(const CallRef& call, json::object found, json::array cons
         503, "unavailable",
         fmt::format("queue '{}' in vhost '{}' is in the state '{}', and its number of {} is "
                     "unknown; add allow_unknown_counts=true to get its other fields",
-                    call->at("name"), call->at("vhost"), text_at(found, "state"), missing));
+                    call->at("name"), call->at("vhost"), text_view_in(found, "state"), missing));
   json::object row = queue_json(std::move(found));
   if (const auto* def = requested_queue(call))
     row["effective_settings"] = server::setting_sources(call->app(), *def);

@@ -3,6 +3,7 @@
 #include <cctype>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/walk.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
@@ -107,14 +108,13 @@ class Search : public std::enable_shared_from_this<Search> {
     if (!connection_shown(call_, row)) return;
     std::optional<double> best;
     for (const char* column : {"user_provided_name", "name", "user"})
-      if (const auto found = grade(text_at(row, column)); found && (!best || *found < *best))
+      if (const auto found = grade(text_view_in(row, column)); found && (!best || *found < *best))
         best = found;
     if (!best || !best_.takes(server::SortKey::of(*best))) return;
     json::object found{{"kind", "connection"}};
     for (const char* column : {"name", "vhost", "user", "user_provided_name"})
-      found[column] = text_at(row, column);
-    best_.add(server::SortKey::of(*best), {{}, std::string(text_at(row, "name"))},
-              std::move(found));
+      found[column] = text_view_in(row, column);
+    best_.add(server::SortKey::of(*best), {{}, text_in(row, "name")}, std::move(found));
   }
 
   void answer() {

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/broker/definitions/protected_shovels.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
@@ -57,9 +58,9 @@ void list_shovels(const CallRef& call) {
   const std::string vhost = call->at("vhost"), name = call->at("name");
   call->list({"list_shovels", {}},
              [call, vhost, name](const json::object& row) -> std::optional<json::object> {
-               const std::string in(text_at(row, "vhost"));
+               const std::string in(text_view_in(row, "vhost"));
                if ((!vhost.empty() && in != vhost) || !call->sees(in)) return std::nullopt;
-               if (!name.empty() && text_at(row, "name") != name) return std::nullopt;
+               if (!name.empty() && text_view_in(row, "name") != name) return std::nullopt;
                return shown(row);
              });
 }

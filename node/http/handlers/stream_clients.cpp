@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
@@ -20,27 +21,29 @@ namespace {
 /// Turns a row of the tools into one of the API. `columns` are passed on, without a leading
 /// "messages_".
 Call::Shape stream_client_shape(const CallRef& call, std::vector<std::string_view> columns) {
-  return [call,
-          columns = std::move(columns)](const json::object& row) -> std::optional<json::object> {
-    const auto differs = [&](const char* parameter, const char* column) {
-      return call->parameters.contains(parameter) && call->at(parameter) != text_at(row, column);
-    };
-    if (!connection_shown(call, row) || differs("name", "connection_name") ||
-        differs("queue", "stream"))
-      return std::nullopt;
-    json::object out{
-        {"queue", json::object{{"name", text_at(row, "stream")}, {"vhost", text_at(row, "vhost")}}},
-        {"connection_details", json::object{{"name", text_at(row, "connection_name")},
-                                            {"node", text_at(row, "node")},
-                                            {"peer_host", text_at(row, "peer_host")},
-                                            {"peer_port", number_at(row, "peer_port")},
-                                            {"user", text_at(row, "user")}}}};
-    constexpr std::string_view kPrefix = "messages_";
-    for (const std::string_view column : columns)
-      if (const auto* value = row.if_contains(column))
-        out[column.substr(column.starts_with(kPrefix) ? kPrefix.size() : 0)] = *value;
-    return out;
-  };
+  return
+      [call, columns = std::move(columns)](const json::object& row) -> std::optional<json::object> {
+        const auto differs = [&](const char* parameter, const char* column) {
+          return call->parameters.contains(parameter) &&
+                 call->at(parameter) != text_view_in(row, column);
+        };
+        if (!connection_shown(call, row) || differs("name", "connection_name") ||
+            differs("queue", "stream"))
+          return std::nullopt;
+        json::object out{
+            {"queue", json::object{{"name", text_view_in(row, "stream")},
+                                   {"vhost", text_view_in(row, "vhost")}}},
+            {"connection_details", json::object{{"name", text_view_in(row, "connection_name")},
+                                                {"node", text_view_in(row, "node")},
+                                                {"peer_host", text_view_in(row, "peer_host")},
+                                                {"peer_port", number_in(row, "peer_port")},
+                                                {"user", text_view_in(row, "user")}}}};
+        constexpr std::string_view kPrefix = "messages_";
+        for (const std::string_view column : columns)
+          if (const auto* value = row.if_contains(column))
+            out[column.substr(column.starts_with(kPrefix) ? kPrefix.size() : 0)] = *value;
+        return out;
+      };
 }
 
 /// Forms send numbers as texts.
@@ -53,7 +56,7 @@ std::optional<std::int64_t> whole_number_of(const json::value& value) {
 Result<json::array> super_stream_keys(const json::object& body) {
   constexpr std::size_t kMost = 1000;
   json::array keys;
-  for (std::string_view rest = text_at(body, "binding-keys");
+  for (std::string_view rest = text_view_in(body, "binding-keys");
        !rest.empty() && keys.size() <= kMost;) {
     std::string_view key = rest.substr(0, rest.find(','));
     rest.remove_prefix(std::min(rest.size(), key.size() + 1));
@@ -99,7 +102,7 @@ Result<void> add_super_stream_arguments(const json::object& body, json::object& 
 void list_stream_connections(const CallRef& call) {
   call->list({"list_connections", call->with_rates({})},
              [call](const json::object& row) -> std::optional<json::object> {
-               if (text_at(row, "protocol") != "stream" || !connection_shown(call, row))
+               if (text_view_in(row, "protocol") != "stream" || !connection_shown(call, row))
                  return std::nullopt;
                return connection_json(row);
              });
@@ -125,7 +128,7 @@ void get_stream_tracking(const CallRef& call) {
         json::object offsets, writers;
         for (const json::value& each : rows) {
           const json::object& row = each.as_object();
-          (text_at(row, "type") == "offset" ? offsets : writers)[text_at(row, "name")] =
+          (text_view_in(row, "type") == "offset" ? offsets : writers)[text_view_in(row, "name")] =
               row.at("tracking_value");
         }
         call->ok({{"offsets", std::move(offsets)}, {"writers", std::move(writers)}});

@@ -169,13 +169,13 @@ void with_exchange_stats(const CallRef& call, const json::object& which, std::fu
   call->each({"list_exchange_counts", call->with_rates(which)},
              [stats](const json::object& row) {
                if (const auto* more = row.if_contains("message_stats"); more != nullptr && more->is_object())
-                 (*stats)[{std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))}] = more->get_object();
+                 (*stats)[{text_in(row, "vhost"), text_in(row, "name")}] = more->get_object();
              },
              [stats, then = std::move(then)] { then(*stats); });
 }
 
 void put_stats(json::object& row, const ExchangeStats& stats) {
-  const auto found = stats.find({std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))});
+  const auto found = stats.find({text_in(row, "vhost"), text_in(row, "name")});
   if (found != stats.end()) row["message_stats"] = found->second;
 }
 
@@ -185,7 +185,7 @@ void list_exchanges(const CallRef& call) {
   with_exchange_stats(call, call->scope(), [call](const ExchangeStats& all) {
     call->list({"list_exchanges", call->scope()},
                [call, stats = all](const json::object& row) -> std::optional<json::object> {
-                 if (!call->sees(text_at(row, "vhost"))) return std::nullopt;
+                 if (!call->sees(text_view_in(row, "vhost"))) return std::nullopt;
                  json::object out = exchange_json(row);
                  put_stats(out, stats);
                  return out;

@@ -1,6 +1,7 @@
 // Virtual hosts, and limits of virtual hosts and users.
 
 #include "base/lenient_values.h"
+#include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 #include "node/http/handlers/cluster_sums.h"
 #include "node/http/handlers/handlers.h"
@@ -15,7 +16,7 @@ namespace {
 
 json::object vhost_json(const json::object& from, const ClusterSums& cluster) {
   json::object row = from;
-  const ClusterSums::Totals totals = cluster.of(std::string(text_at(from, "name")));
+  const ClusterSums::Totals totals = cluster.of(text_in(from, "name"));
   for (const json::object* part : {&totals.lengths, &totals.traffic})
     for (const auto& [name, value] : *part) row[name] = value;
   if (!totals.message_stats.empty()) row["message_stats"] = totals.message_stats;
@@ -24,7 +25,7 @@ json::object vhost_json(const json::object& from, const ClusterSums& cluster) {
   json::object state;
   for (const auto& node : cluster.nodes())
     if (const auto* one = node.if_object(); one != nullptr && one->contains("totals"))
-      state[text_at(*one, "name")] = "running";
+      state[text_view_in(*one, "name")] = "running";
   row["cluster_state"] = std::move(state);
   return row;
 }
@@ -37,7 +38,7 @@ void list_vhosts(const CallRef& call) {
     call->list([call, rows, cluster, at = std::size_t{0}](Listing& out) mutable {
       if (at == rows->size()) return false;
       const json::object& row = (*rows)[at++].get_object();
-      if (watches(call, text_at(row, "name"))) out.add(vhost_json(row, *cluster));
+      if (watches(call, text_view_in(row, "name"))) out.add(vhost_json(row, *cluster));
       return true;
     });
   });
@@ -48,7 +49,7 @@ void get_vhost(const CallRef& call) {
     return call->fail(401, "not_authorised", "User not authorised to access virtual host");
   ClusterSums::gather(call, [call](std::string_view vhost) { return vhost == call->at("name"); }, [call](const auto& cluster) {
     for (const auto& row : call->rows("list_vhosts", {}))
-      if (text_at(row.as_object(), "name") == call->at("name")) return call->ok(vhost_json(row.as_object(), *cluster));
+      if (text_view_in(row.as_object(), "name") == call->at("name")) return call->ok(vhost_json(row.as_object(), *cluster));
     call->not_found();
   });
 }
@@ -173,8 +174,8 @@ void delete_user_limit(const CallRef& call) {
 void list_quotas(const CallRef& call) {
   json::array out;
   for (json::value& row : call->rows("list_quotas", {})) {
-    const std::string_view name = text_at(row.as_object(), "name");
-    const bool of_vhost = text_at(row.as_object(), "scope") == "vhost";
+    const std::string_view name = text_view_in(row.as_object(), "name");
+    const bool of_vhost = text_view_in(row.as_object(), "scope") == "vhost";
     if (call->has_tag(Tag::monitoring) || (of_vhost ? call->sees(name) : name == call->user.name))
       out.push_back(std::move(row));
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "base/plumbing/json_reader.h"
 #include "node/bridges/bridges.h"
 #include "node/control/admin.h"
 #include "node/http/lists/rows.h"
@@ -70,13 +71,14 @@ void put_shovel_states(MetricsText& text, server::Node& node) {
   const auto rows = Call(node, {}, nullptr).rows("list_shovels", {{"local_only", true}});
   text.family("warren_shovels_by_state", Metric::gauge, "Shovels that this node is to run");
   for (const char* state : {"starting", "running", "blocked", "terminated"}) {
-    const auto count = std::ranges::count_if(
-        rows, [state](const auto& row) { return text_at(row.get_object(), "state") == state; });
+    const auto count = std::ranges::count_if(rows, [state](const auto& row) {
+      return text_view_in(row.get_object(), "state") == state;
+    });
     text.series(labels({{"state", state}}), static_cast<double>(count));
   }
   for (const std::string type : {"dynamic", "static"}) {
     const auto count = std::ranges::count_if(
-        rows, [&type](const auto& row) { return text_at(row.get_object(), "type") == type; });
+        rows, [&type](const auto& row) { return text_view_in(row.get_object(), "type") == type; });
     text.one("rabbitmq_shovel_" + type, Metric::gauge, "Shovels of this type on this node",
              static_cast<double>(count));
   }

@@ -19,7 +19,7 @@ std::string cluster_label(server::Node& node) {
 }
 
 void put_following(MetricsText& text, const boost::json::object& status, const std::string& label) {
-  const std::string_view link = text_at(status, "link");
+  const std::string_view link = text_view_in(status, "link");
   text.one("warren_standby_link_up", Metric::gauge, "1: this standby is connected to its primary",
            link == "copying" || link == "following" ? 1 : 0, label);
   if (const auto* lag = status.if_contains("lag_seconds"); lag != nullptr && lag->is_number())
@@ -61,7 +61,7 @@ void put_standby(MetricsText& text, server::Node& node) {
   if (!node.standby) return;
   const boost::json::object status = node.standby->status();
   const std::string label = cluster_label(node);
-  const std::string_view role = text_at(status, "role");
+  const std::string_view role = text_view_in(status, "role");
   text.family("warren_site_role", Metric::gauge, "1 for the role that this cluster has");
   for (const std::string_view name : {"primary", "handing_over", "standby", "fenced"})
     text.series(label + "," + labels({{"role", name}}), name == role ? 1 : 0);

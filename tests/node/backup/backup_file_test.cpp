@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/plumbing/json_reader.h"
 #include "node/backup/json_fields.h"
 #include "node/backup/message_section.h"
 #include "node/message/message.h"
@@ -100,7 +101,7 @@ TEST(BackupFile, EverythingThatIsWrittenIsReadAgain) {
     const BackupSummary summary = summary_of(file).value();
     EXPECT_EQ(summary.header.vhost, "v");
     EXPECT_FALSE(summary.header.queue_pattern);
-    EXPECT_EQ(number_field(summary.definitions, "users"), 1U);
+    EXPECT_EQ(number_in(summary.definitions, "users"), 1U);
     ASSERT_EQ(summary.queues.size(), 2U);
     EXPECT_EQ(summary.queues[0].queue.id.name, "down\xff");
     EXPECT_EQ(summary.queues[0].incomplete, "no majority");

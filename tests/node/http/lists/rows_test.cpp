@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/plumbing/json_reader.h"
 #include "node/stats/counter_sums.h"
 
 namespace warren::http {
@@ -61,9 +62,9 @@ TEST(Rows, ColumnsThatAreMissingOrOfAnotherTypeDoNoHarm) {
   EXPECT_EQ(connection_json(strange).at("user_who_performed_action"), nullptr);
   EXPECT_EQ(channel_json({}).at("connection_details"), parsed(R"({"name":"","peer_host":"","peer_port":0})"));
   EXPECT_EQ(consumer_json(strange).at("queue"), parsed(R"({"name":"","vhost":""})"));
-  EXPECT_EQ(text_at(strange, "name"), "");
-  EXPECT_EQ(number_at(parsed(R"({"n":-3})").as_object(), "n"), 0);
-  EXPECT_EQ(number_at(parsed(R"({"n":1.5})").as_object(), "n"), 0);
+  EXPECT_EQ(text_view_in(strange, "name"), "");
+  EXPECT_EQ(number_in(parsed(R"({"n":-3})").as_object(), "n"), 0);
+  EXPECT_EQ(number_in(parsed(R"({"n":1.5})").as_object(), "n"), 0);
 }
 
 TEST(Rows, AreInOrderOfVhostAndNameWhoeverAnsweredFirst) {
@@ -99,7 +100,7 @@ TEST(Rows, SumsAreOfTheVhostsThatCount) {
   EXPECT_EQ(sums.all.message_stats, parsed(R"({"publish":7,"ack":1})"));
   EXPECT_EQ(sums.churn_rates, parsed(R"({"queue_created":1})"));
   EXPECT_EQ(sums.listeners.size(), 2);
-  EXPECT_EQ(number_at(sum_nodes(rows, [](std::string_view) { return true; }).all.lengths, "messages_ready"), 107);
+  EXPECT_EQ(number_in(sum_nodes(rows, [](std::string_view) { return true; }).all.lengths, "messages_ready"), 107);
 }
 
 TEST(Rows, RatesAndSamplesOfNodesAddUp) {
