@@ -4,12 +4,6 @@ import pathlib
 import re
 from typing import Any
 
-REDIRECT = """<!DOCTYPE html>
-<title>Warren</title>
-<script>location.replace("{target}" + location.hash)</script>
-<p>This page is at <a href="{target}">{target}</a>.</p>
-"""
-
 
 def on_config(config: dict[str, Any]) -> None:
     """Takes the navigation from the tables of the manual's index."""
@@ -23,10 +17,3 @@ def on_config(config: dict[str, Any]) -> None:
 def on_page_markdown(markdown: str, **_: object) -> str:
     """Replaces each link to a file outside the manual with that file's path."""
     return re.sub(r"\[([^\]]+)\]\(\.\./\.\./([^)#]+)[^)]*\)", r"\1 (`\2` in the source tree)", markdown)
-
-
-def on_post_build(config: dict[str, Any]) -> None:
-    """Redirects the addresses without a folder, which the site of release 0.5.0 has."""
-    for page in pathlib.Path(config["docs_dir"]).glob("*/*.md"):
-        redirect = REDIRECT.format(target=f"{page.parent.name}/{page.stem}.html")
-        pathlib.Path(config["site_dir"], f"{page.stem}.html").write_text(redirect, encoding="utf-8")
