@@ -270,7 +270,7 @@ def stream(suite):
     for member in members[1:]:
         for words in (("stop_app",), ("join_cluster", members[0].name), ("start_app",)):
             member.ctl(*words)
-    for member in members:  # The port opens when a node has learned that the feature flag is enabled.
+    for member in members:
         until(lambda: member.ctl("check_protocol_listener", "stream", tool="rabbitmq-diagnostics",
                                  check=False).rc == 0, "the port of the stream protocol", 60)
     members[0].ctl("await_online_quorum_plus_one", tool="rabbitmq-upgrade")

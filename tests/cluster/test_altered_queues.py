@@ -214,13 +214,11 @@ def test_a_standby_follows_alterations_in_both_directions(bed: Bed) -> None:
 
 
 @case(1, start=False, oracle=False, weight=2)
-def test_an_upgraded_node_alters_a_queue_only_with_the_feature_flag(bed: Bed) -> None:
+def test_a_queue_that_the_first_release_has_stored_can_be_altered(bed: Bed) -> None:
     unpack(bed, "stopped")
     bed.start("n1")
-    command = ("alter_queue", "orders", "--set", "x-max-length=2", "--force")
-    shows(bed.ctl("n1", *command, code=65).text, "enable_feature_flag altered_queues")
-    bed.ctl("n1", "enable_feature_flag", "altered_queues")
-    bed.ctl("n1", *command)
+    until(lambda: bed.ctl("n1", "alter_queue", "orders", "--set", "x-max-length=2", "--force"),
+          "the queue is altered")
     publish(bed.channel("n1", confirm=True), "orders", ["new"])
     eq(bed.drain("n1", "orders"), [HELD["orders"][-1], "new"])
 

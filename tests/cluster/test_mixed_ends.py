@@ -2,7 +2,7 @@
 
 import shutil
 
-from harness import case, eq, shows, until
+from harness import case, eq, until
 from test_backup import backup, counts, forwarding_to, send
 from test_backup_stores import fill_stores, has_stores, publish_due_messages
 from test_debts import KEPT_LETTERS, close_without_cancel, depth, reject_all_replies, start_with_slow_discs
@@ -11,7 +11,7 @@ from test_mixed_consumers import CURRENT, OTHER, PREVIOUS, THIRD, move_leaders, 
 from test_out_of_service import fail, numbers
 from test_previous_release import previous_programs
 from test_slow_discs import slow_down
-from test_standby import caught_up, follow, has_depths, standby, status
+from test_standby import caught_up, follow, has_depths, standby
 from traffic import PERSISTENT
 
 UPGRADE = {"stage": "upgrade", "oracle": False, "joined": False, "start": False, "weight": 15}
@@ -19,13 +19,10 @@ UPGRADE = {"stage": "upgrade", "oracle": False, "joined": False, "start": False,
 
 @case(**UPGRADE, table={"led_by_the_previous": PREVIOUS, "led_by_the_current": CURRENT})
 def test_an_auto_delete_queue_sends_its_dead_letters_beside_the_previous_release(bed, home):
-    """Only a leader of the current release makes a declaration wait for the end of the queue."""
     bed[PREVIOUS].bin = previous_programs()
     start_with_slow_discs(bed)
     successor = bed.channel(OTHER[home], confirm=True)
     close_without_cancel(reject_all_replies(bed, home, OTHER[home]), whole_connection=False)
-    if home == PREVIOUS:
-        until(lambda: "replies" not in counts(bed, CURRENT), "the queue ends")
     successor.queue_declare("replies", durable=True, auto_delete=True, arguments=KEPT_LETTERS)
     successor.basic_publish("", "replies", "request", PERSISTENT, mandatory=True)
     slow_down(bed, 0, *bed.test.hosts)
@@ -52,7 +49,7 @@ def test_a_queue_that_is_out_of_service_returns_whole_beside_the_previous_releas
 
 
 @case(2, **UPGRADE)
-def test_an_exposed_restore_waits_for_the_end_of_the_upgrade_from_the_previous_release(bed):
+def test_a_backup_of_either_release_is_restored_by_the_other(bed):
     bed[PREVIOUS].bin = previous_programs()
     bed.start(PREVIOUS, CURRENT)
     bed.join(CURRENT, PREVIOUS)
@@ -67,12 +64,7 @@ def test_an_exposed_restore_waits_for_the_end_of_the_upgrade_from_the_previous_r
         until(lambda h=host: counts(bed, h).get(f"from-{h}") == 1, "the message is restored")
     bed.ctl(CURRENT, "purge_queue", "source")
     bed.ctl(CURRENT, "set_policy", "old", "^source$", '{"message-ttl": 1}', "--apply-to", "queues")
-    exposed = f"restore {PREVIOUS}.bak --queue source"
-    shows(backup(bed, CURRENT, exposed, code=70), "enable_feature_flag restore_marks")
-    shows(bed.ctl(CURRENT, "enable_feature_flag", "restore_marks", code=64).stderr, bed[PREVIOUS].node)
-    restart(bed, PREVIOUS, bed.bin, kill=True)
-    until(lambda: bed.ctl(CURRENT, "enable_feature_flag", "all"), "the flags are enabled")
-    backup(bed, CURRENT, exposed)
+    backup(bed, CURRENT, f"restore {PREVIOUS}.bak --queue source")
     eq(bed.drain(PREVIOUS, "limited"), ["old"])
 
 
@@ -104,19 +96,14 @@ def test_a_standby_takes_over_while_the_previous_release_runs_the(bed, not_upgra
 
 
 @case(1, second_site=1, **UPGRADE)
-def test_a_standby_of_the_previous_release_waits_for_the_flags_of_its_primary(bed):
-    bed["s1"].bin = previous_programs()
+def test_a_standby_of_the_previous_release_copies_the_messages_of_exchanges(bed):
+    bed["n1"].bin = bed["s1"].bin = previous_programs()  # The primary must not enable newer flags.
     bed.start("n1", "s1")
+    restart(bed, "n1", bed.bin)
     channel = bed.channel("n1", confirm=True)
     fill_stores(bed, channel)
     publish_due_messages(bed, channel, "second")
-    shows(follow(bed, "s1", ("n1",), code=None).text + str(status(bed, "s1")),
-          "atomic_transfers|copied_routes|restore_marks")
-    bed["s1"].stop()
-    bed["s1"].bin = bed.bin
-    bed.start("s1")
-    bed.ctl("s1", "enable_feature_flag", "all")
-    follow(bed, "s1", ("n1",), code=None)
+    follow(bed, "s1", ("n1",))
     caught_up(bed, "s1")
     standby(bed, "s1", "switchover")
     has_stores(bed, "s1")

@@ -7,10 +7,9 @@ import pika
 
 from harness import case, check, eq, until
 from test_amqp10_failover import amqp10
-from test_body_references import ALL, CONF, Reader, declare, sent
+from test_body_references import CONF, Reader, declare, sent
 from test_stomp_failover import stomp
 from test_stream_protocol_nodes import connect
-from test_upgrade import FIRST, OLD, change, put
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "conformance"))
 import stream_wire  # noqa: E402
@@ -121,25 +120,3 @@ def test_the_leader_serves_the_readers_while_their_node_has_no_copy(bed):
     check(delivered(bed) - before > 1, "the leader has not served them")
     bed.ctl("n1", "add_replica", "q0", "rabbit@n3", tool="rabbitmq-streams")
     until_served_locally(bed, readers.expect)
-
-
-@case(3, oracle=False, weight=20, conf=CONF, joined=False, start=False)
-def test_the_leader_serves_all_readers_until_the_feature_flag_is_enabled(bed):
-    put(bed, FIRST, *ALL)
-    bed.start(*ALL)
-    for name in ALL[1:]:
-        bed.join(name, "n1")
-    bed.await_votes(*ALL)
-    for name in ALL:
-        change(bed, name, OLD)
-    bed.ctl("n1", "enable_feature_flag", "replicated_streams")
-    reader, bodies = Reader(bed, "n3", declare(bed, ["n1"], "stream"), "stream"), []
-
-    def expect(more):
-        bodies.extend(more)
-        reader.expect(bodies)
-
-    expect(append(bed, "n1", "old"))
-    check(delivered(bed) >= 1, "the leader has not served the reader")
-    bed.ctl("n1", "enable_feature_flag", "body_references")
-    until_served_locally(bed, expect)

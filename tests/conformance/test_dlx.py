@@ -329,7 +329,6 @@ def test_DLX_09_deaths_are_counted(env):
     port = free_port()
     node = rates_node(env, "dead", ("rabbitmq_management", "rabbitmq_prometheus"),
                       f"prometheus.tcp.port = {port}\n")
-    node.ctl("enable_feature_flag", "all")
     ch = env.ch(port=node.port)
     sent = {"x-dead-letter-exchange": "amq.fanout"}
     kept = {**sent, **QQ, "x-overflow": "reject-publish", "x-dead-letter-strategy": "at-least-once"}
