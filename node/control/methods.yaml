@@ -214,7 +214,7 @@ actions:
   backup_catalogue:
     arguments: '`restore` (the key of a restore)'
     result: '{"now_ms","cluster_name","product_version","nodes","queues":[{uid, vhost, name, type}]} with the durable
-      queues and delayed exchanges; "inert_queues" says whether that feature flag is enabled; "run" if that restore
+      queues and delayed exchanges; "inert_queues", which is always true; "run" if that restore
       is unfinished; "restore_refusal" if the cluster cannot be restored into'
   backup_started, backup_failed, restore_failed:
     arguments: '`backup_id` `backup_file` [`reason`]'
@@ -474,7 +474,7 @@ actions:
     result: '- ; rates and samples of this node begin anew'
   browse_messages, search_messages:
     arguments: '`name` `from` and `until` (ids) `limit` (100) `text` `unacked` `truncate` and `payload_from` (bytes) `within` (ms);
-      `newest` `offset` `time` need the second name, which a release before 0.8.0 refuses'
+      `newest` `offset` `time` need the second name'
     result: 'rows {id, arrived_at, exchange, routing_key, properties, payload_bytes, payload, payload_encoding,
       redelivered, delivery_count}, of unacknowledged ones `holder` {channel, consumer_tag, user}; {"next","until","examined","left","unread"}
       as in the schema `MessagePage` in `routes.yaml`. Nothing is taken or marked'

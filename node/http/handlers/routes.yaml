@@ -158,18 +158,19 @@ handlers:
       summary: Lists the messages that wait in a delayed exchange
       returns: DelayedPage
       query: [from, limit, message_id, base64]
+      statuses: {501: The exchange's leader runs a release before 0.6.0.}
     cancel_delayed_messages:
       summary: Removes delayed messages before they are due
       body: DelayedChoice
       strict: true
       returns: DelayedReport
-      statuses: {503: The work was interrupted.}
+      statuses: {501: The exchange's leader runs a release before 0.6.0., 503: The work was interrupted.}
     release_delayed_messages:
       summary: Routes delayed messages before they are due
       body: DelayedChoice
       strict: true
       returns: DelayedReport
-      statuses: {503: The work was interrupted.}
+      statuses: {501: The feature flag `delayed_release` is not enabled., 503: The work was interrupted.}
     explain_route: {summary: Explains where an exchange would route a message, returns: Explanation, query: [key]}
 
   Queues:
@@ -534,7 +535,7 @@ objects:
     messages: required array of Message. The messages, oldest first unless `newest` is given.
     next: required nullable string. The value of `from` for the next page, or null at the end.
     until: nullable string. The value of `until` for the next page of a search, which lets it ignore later messages.
-    examined: integer. The number of messages that this request has examined.
+    examined: integer. The number of messages that this request has examined. It and the next two fields are absent if the leader runs a release before 0.8.0.
     left: integer. The greatest number of messages that may remain.
     unread: object. The numbers of messages that were not searched in full, by the reasons other_compression, damaged and too_large.
     error: string. The reason for which the listing has ended early.
