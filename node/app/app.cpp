@@ -42,7 +42,9 @@ queue_logs::QueueGroups& App::queue_groups() const { return core_->queue_groups(
 Maintenance& App::maintenance() const { return core_->maintenance(); }
 Balancing& App::balancing() const { return core_->balancing(); }
 lifecycle::Member& App::member() const { return core_->member(); }
-std::string App::member_name(std::uint64_t member) const { return core_->broker().env().member_name(member); }
+std::string App::member_name(std::uint64_t member) const {
+  return core_->broker().env().member_name(member);
+}
 
 // ---- settings and plugins -----------------------------------------------------------------------
 
@@ -62,11 +64,6 @@ void follow_standing(ClientPorts& ports, const MetadataGroup& group) {
   ports.follow_majority(group.outvoted(), membership::own_disc_hangs(group.table()));
 }
 
-void follow_flags(ClientPorts& ports, const broker::Broker& broker) {
-  ports.follow_feature_flags(
-      [&broker](Feature flag) { return broker.catalogue().has_flag(flag); });
-}
-
 }  // namespace
 
 MemoryKeeper::Parts App::memory_parts() {
@@ -77,7 +74,6 @@ void App::settings_changed() { resources_.memory.resize(memory_parts()); }
 
 void App::apply_plugins(const std::vector<std::string>& enabled) {
   const auto plugins = config::with_dependencies({enabled.begin(), enabled.end()});
-  follow_flags(*ports_, broker());
   if (auto open = ports_->follow_plugins(plugins); !open)
     log_.error(LogArea::general, "plugins: {}", open.error().text);
   bridges_->shovels().configure(identity_.protection.shovels, plugins.contains("rabbitmq_shovel"));
@@ -143,7 +139,6 @@ void App::on_tick() {
   resources_.memory.tick(memory_parts());
   check_resources();
   follow_standing(*ports_, *group());
-  follow_flags(*ports_, broker());
 }
 
 void App::review_pause() {
@@ -165,7 +160,8 @@ void App::check_resources() {
   // The queues of a RAM node take nothing of its disc.
   broker().alarms().holds().set_headroom(
       identity_.ram ? broker::Headroom() : monitor.disk_headroom(), monitor.memory_headroom());
-  broker().clients().rooms().bodies().set_excess(used - std::min(used, monitor.memory_alarm_level()));
+  broker().clients().rooms().bodies().set_excess(used -
+                                                 std::min(used, monitor.memory_alarm_level()));
   const auto report = [this](const char* resource, bool active) {
     if (!broker().alarms().set(settings_.node_name, resource, active)) return false;
     broker().events().alarm(settings_.node_name, resource, active);
@@ -246,7 +242,9 @@ void App::outlast_backlogs(std::function<void()> on_renewed) {
 
 Debts& App::debts() { return core_->stop_sequence().debts(); }
 
-std::string App::given_up() const { return core_ ? core_->stop_sequence().given_up() : std::string(); }
+std::string App::given_up() const {
+  return core_ ? core_->stop_sequence().given_up() : std::string();
+}
 
 // ---- the machine --------------------------------------------------------------------------------
 

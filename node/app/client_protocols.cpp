@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "base/encoding.h"
-#include "base/feature_list.h"
 #include "node/app/stream_protocol_row.h"
 #include "node/message/frame_fit.h"
 #include "node/protocols/amqp091/session.h"
@@ -187,7 +186,6 @@ std::optional<CertLogin> client_id_source(const config::MqttSettings& from) {
 void add_mqtt_rows(std::vector<ClientProtocol>& rows, broker::Broker& broker,
                    const config::ProtocolSettings& plugins) {
   const auto add = [&](ClientProtocol row) {
-    row.feature_flag = Feature::mqtt;
     row.client_id_from = client_id_source(plugins.mqtt);
     rows.push_back(std::move(row));
   };

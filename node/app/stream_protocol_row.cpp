@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "node/config/protocol_settings.h"
 #include "node/protocols/stream/access/stream_link.h"
 #include "node/protocols/stream/stream_protocol.h"
@@ -36,7 +35,6 @@ ClientProtocol stream_protocol_row(broker::Broker& broker, const config::Setting
               [&broker, options](broker::SessionDriver& driver, broker::PeerInfo peer) {
                 return make_stream_session(broker, driver, std::move(peer), *options);
               },
-          .feature_flag = Feature::stream_protocol,
           .sockets = from.ports.sockets,
           .tls = from.ports.tls,
           .proxy_protocol = from.ports.proxy_protocol,

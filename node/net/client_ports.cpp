@@ -110,26 +110,6 @@ Result<void> ClientPorts::follow_plugins(std::set<std::string> enabled) {
   return opened_ && !paused_ && !failed_ ? listen() : Result<void>();
 }
 
-void ClientPorts::follow_feature_flags(const std::function<bool(Feature)>& is_enabled) {
-  bool changed = false;
-  for (const ClientProtocol& protocol : protocols_) {
-    if (!protocol.feature_flag || flags_.contains(*protocol.feature_flag)) continue;
-    const Feature flag = *protocol.feature_flag;
-    if (is_enabled(flag)) {
-      flags_.insert(flag);
-      changed = true;
-    } else if (is_wanted(protocol) && !protocol.addresses.empty() &&
-               waiting_.insert(protocol.name).second) {
-      log_.warning(LogArea::general,
-                   "the {} ports stay closed until the feature flag {} is enabled",
-                   protocol.purpose, feature_name(flag));
-    }
-  }
-  if (!changed || !opened_ || paused_ || failed_) return;
-  if (const auto opened = listen(); !opened)
-    log_.error(LogArea::general, "a client port cannot be opened: {}", opened.error().text);
-}
-
 /// Opens the ports of each enabled protocol whose ports are not open yet.
 Result<void> ClientPorts::listen() {
   for (const ClientProtocol& protocol : protocols_) {
@@ -138,7 +118,6 @@ Result<void> ClientPorts::listen() {
     });
     failures_.erase(protocol.name);
     if (listens || !is_wanted(protocol)) continue;
-    if (protocol.feature_flag && !flags_.contains(*protocol.feature_flag)) continue;
     auto opened = listen_for(protocol);
     if (opened) continue;
     if (protocol.plugin.empty()) return opened;
@@ -152,15 +131,9 @@ Result<void> ClientPorts::listen() {
 Result<void> ClientPorts::check_ports_of(std::string_view plugin) const {
   for (const ClientProtocol& protocol : protocols_) {
     if (protocol.plugin != plugin || protocol.addresses.empty()) continue;
-    std::string why;
     if (const auto failure = failures_.find(protocol.name); failure != failures_.end())
-      why = failure->second;
-    else if (protocol.feature_flag && !flags_.contains(*protocol.feature_flag))
-      why = fmt::format("they open when the feature flag {} is enabled",
-                        feature_name(*protocol.feature_flag));
-    if (!why.empty())
-      return make_error(Errc::io,
-                        protocol.plugin + " is enabled, but its ports are closed: " + why);
+      return make_error(
+          Errc::io, protocol.plugin + " is enabled, but its ports are closed: " + failure->second);
   }
   return {};
 }
@@ -175,9 +148,6 @@ Result<std::shared_ptr<const ClientProtocol>> ClientPorts::protocol_at(
     return make_error(Errc::not_found, "WebSocket is off (management.websocket)");
   if (!is_wanted(*found))
     return make_error(Errc::not_found, "the plugin " + found->plugin + " is not enabled");
-  if (const auto flag = found->feature_flag; flag && !flags_.contains(*flag))
-    return make_error(Errc::unavailable,
-                      fmt::format("the feature flag {} is not enabled", feature_name(*flag)));
   if (!opened_ || paused_) return make_error(Errc::unavailable, "this node takes no clients now");
   return std::make_shared<const ClientProtocol>(*found);
 }

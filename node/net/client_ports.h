@@ -34,8 +34,6 @@ class ClientPorts {
   /// Opens and closes the ports of protocols that need a plugin, and closes the connections of
   /// disabled plugins. Errors: as open().
   Result<void> follow_plugins(std::set<std::string> enabled);
-  /// Call periodically. Opens the ports of protocols whose feature flag has been enabled.
-  void follow_feature_flags(const std::function<bool(Feature)>& is_enabled);
   /// Closes client connections until only `may_stay` are left.
   void send_away(const std::string& reason, std::size_t may_stay = 0);
   /// Call periodically. With `cluster_partition_handling = pause_minority`, a node in the minority
@@ -46,8 +44,7 @@ class ClientPorts {
   /// Returns the protocol for an upgrade to WebSocket at this path of the management port.
   /// Errors: not_found; unavailable: the node takes no clients.
   Result<std::shared_ptr<const ClientProtocol>> protocol_at(std::string_view path) const;
-  /// Errors: io, with the reason, if the ports of this enabled plugin have failed to open
-  /// or wait for a feature flag.
+  /// Errors: io, with the reason, if the ports of this enabled plugin have failed to open.
   Result<void> check_ports_of(std::string_view plugin) const;
   SocketShared& sockets() const { return sockets_; }
   bool paused() const { return paused_; }
@@ -66,8 +63,6 @@ class ClientPorts {
   Logger& log_;
   const std::vector<ClientProtocol> protocols_;
   std::set<std::string> plugins_;
-  std::set<Feature> flags_;                      ///< the enabled feature flags that protocols need
-  std::set<std::string> waiting_;                ///< the protocols whose wait for a flag was logged
   std::map<std::string, std::string> failures_;  ///< by protocol: why its ports did not open
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool opened_{false};

@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "base/feature.h"
 #include "node/clients/protocol.h"
 #include "node/config/settings.h"
 #include "node/net/tls.h"
@@ -18,8 +17,6 @@ struct ClientProtocol {
   std::string plugin;   ///< must be enabled for the ports to open; empty = none is needed
   std::vector<config::Listener> addresses;
   broker::MakeProtocol make;
-  /// The ports stay closed until this feature flag is enabled; empty = none is needed.
-  std::optional<Feature> feature_flag{};
   /// Where these are unset, the ports use the settings of the AMQP ports.
   std::optional<config::SocketSettings> sockets{};
   std::optional<config::TlsSettings> tls{};
