@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/feature_list.h"
 #include "cluster/membership/duties.h"
 #include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/node_tags.h"
@@ -64,9 +63,7 @@ void MemberChanges::admit(const membership::JoinRequest& request,
     return done(fit.error());
   }
   if (request.witness)
-    if (auto may = membership::may_be_witness(request.name, roster_.members(),
-                                              host_.member()->catalogue().cluster().flags);
-        !may)
+    if (auto may = membership::may_be_witness(request.name, roster_.members()); !may)
       return done(may.error());
   const metadata::PutMember put = membership::entry_of(request);
   const std::uint64_t replaces = put.replaces;
@@ -145,11 +142,6 @@ void MemberChanges::announce_tags(Member& app) {
   constexpr Millis kRetryMs = 2'000;
   const auto& tags = host_.options().node_tags;
   const auto& catalogue = app.catalogue();
-  if ((tags.contains("zone") || tags.contains("az")) && !catalogue.cluster().id.empty() &&
-      !catalogue.has_flag(Feature::node_zones) && !std::exchange(warned_of_flag_, true))
-    env_.warn(
-        "this node's zone has no effect until the feature flag is enabled: rabbitmqctl "
-        "enable_feature_flag node_zones");
   auto put = membership::tag_announcement(app.self().value, tags, catalogue);
   if (!put || host_.now() < announce_at_ || !app.knows_leader()) return;
   announce_at_ = host_.now() + kRetryMs;
@@ -170,11 +162,8 @@ void MemberChanges::reconcile() {
     return app->standings().of(node).has(membership::Reason::long_absent);
   };
   const auto& catalogue = app->catalogue();
-  const auto step =
-      catalogue.has_flag(Feature::node_zones)
-          ? membership::next_metadata_step(catalogue.members(), app->counted().config, app->self(),
-                                           look, is_lost)
-          : membership::next_step(catalogue.members(), app->counted().config, app->self(), look);
+  const auto step = membership::next_metadata_step(catalogue.members(), app->counted().config,
+                                                   app->self(), look, is_lost);
   if (!step) {
     const auto heir = membership::better_metadata_leader(app->catalogue().members(),
                                                          app->counted().config, app->self(), look);

@@ -42,7 +42,6 @@ class MemberChanges {
   Roster& roster_;
   membership::LostIdentity lost_identity_;
   Millis announce_at_{0};
-  bool warned_of_flag_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

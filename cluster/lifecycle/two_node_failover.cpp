@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "cluster/membership/advice.h"
 #include "cluster/membership/survivor.h"
 
@@ -105,11 +104,6 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
     text +=
         fmt::format(". {0} queues that {1} led stay down until it is back; {2}", down, other.name,
                     membership::way_out_for_queues(membership::kWithMajority, {other.name}));
-  if (!host_.member()->catalogue().has_flag(Feature::replicated_classic_queues))
-    text += fmt::format(
-        ". The first release cannot join by itself: if {} still has it, upgrade that node before "
-        "it starts, and keep its data directory",
-        other.name);
   env_.warn(text);
   return text;
 }

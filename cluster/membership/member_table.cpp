@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/feature_list.h"
 #include "cluster/membership/majority.h"
 #include "cluster/membership/witness_status.h"
 #include "cluster/metadata/catalogue.h"
@@ -25,11 +24,6 @@ namespace {
 std::vector<raft::NodeId> hung_nodes(const MemberTable& table, std::vector<replica::Finding> late) {
   constexpr Millis kHopelessMs = 10'000;
   std::erase_if(late, [](const replica::Finding& finding) { return !finding.is_hung; });
-  // During an upgrade there are no health frames, but heartbeats tell of a peer's longest sync.
-  if (!table.catalogue().has_flag(Feature::node_health))
-    for (const auto& [id, member] : table.catalogue().members())
-      if (const Millis ms = table.replica().peers().disc_ms(raft::NodeId(id)); ms >= kHopelessMs)
-        late.push_back({.node = raft::NodeId(id), .measured_ms = ms});
   const auto is_shared = [&](Millis waited_ms) {
     const Standings stalled([&](raft::NodeId voter) {
       return Standing().set(Reason::hung_disc,

@@ -70,7 +70,7 @@ struct NodeBrief {
   /// The incarnations whose end is proven, by node id. An empty list is not sent.
   NamedValues<std::uint64_t> ended;
   std::optional<std::int64_t> started_ms;
-  /// Rises with each brief of one process. Releases before 0.8.0 send none, which reads as 0.
+  /// Rises with each brief of one process.
   std::uint64_t sequence{0};
   std::uint64_t synced_batches{0};
   std::vector<Listener> listeners;

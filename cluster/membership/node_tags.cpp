@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/feature_list.h"
 #include "cluster/metadata/zones.h"
 
 namespace warren::membership {
@@ -13,9 +12,7 @@ std::optional<metadata::PutMember> tag_announcement(std::uint64_t self,
                                                     const std::map<std::string, std::string>& tags,
                                                     const metadata::Catalogue& catalogue) {
   const metadata::MemberDef* member = catalogue.find_member(self);
-  if (member == nullptr || std::ranges::equal(member->tags, tags) ||
-      !catalogue.has_flag(Feature::node_zones))
-    return std::nullopt;
+  if (member == nullptr || std::ranges::equal(member->tags, tags)) return std::nullopt;
   metadata::PutMember put{.def = *member, .tags_only = true};
   put.def.tags = {tags.begin(), tags.end()};
   return put;

@@ -13,7 +13,7 @@
 namespace warren::membership {
 
 /// The command that records this node's tags. Returns nothing when the catalogue has them already,
-/// does not list the node, or lacks the feature flag.
+/// does not list the node.
 std::optional<metadata::PutMember> tag_announcement(std::uint64_t self,
                                                     const std::map<std::string, std::string>& tags,
                                                     const metadata::Catalogue& catalogue);

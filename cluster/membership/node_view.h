@@ -46,7 +46,7 @@ struct JoinRequest {
   FlagView flags;        ///< with the name again; `enabled` is not sent
   bool lost{false};      ///< what `replaces` stored is gone or damaged; refused while queues live only there
   bool witness{false};
-  /// The node asks to replace a member of its name, whose data is lost. Earlier releases ignore this, and refuse the name.
+  /// The node asks to replace a member of its name, whose data is lost.
   bool takes_name{false};
 };
 boost::json::object to_json(const JoinRequest& request);

@@ -19,7 +19,7 @@ class QueueLosses {
   /// Counts replicated queues led by this node that confirm a message once it is on a single disc.
   void add_on_one_disc(std::size_t queues) { on_one_disc_ += queues; }
   /// Shape: how many queues can lose no node, one, two and so on; then {"on_one_disc": n}, unless n
-  /// is 0. Earlier releases ignore that object.
+  /// is 0.
   boost::json::value to_json() const;
   /// Adds the to_json() result of another node. A value of any other shape is ignored.
   void add(const boost::json::value& said);
@@ -29,7 +29,7 @@ class QueueLosses {
     std::string text;  ///< appended to the metadata's text; empty if the queues are as safe
   };
   /// Returns the smallest tolerance among all `durable` queues. A queue that no leader has counted
-  /// is down or led by an earlier release, and is assumed to tolerate no loss. `metadata` is the
+  /// is down, and is assumed to tolerate no loss. `metadata` is the
   /// number of nodes that the metadata can lose.
   Least least(std::size_t durable, std::size_t metadata) const;
 

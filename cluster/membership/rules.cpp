@@ -80,7 +80,7 @@ Result<TypeVerdict> may_change_type(const LocalState& self, NodeType to) {
   if (!to.holds_copies() && is_only_disc_node(self)) return only_disc_node();
   const auto own = std::ranges::find(self.members, self.node_id, &metadata::MemberDef::node_id);
   if (to.witness && own != self.members.end())
-    if (auto may = may_be_witness(own->name, self.members, self.flags); !may) return may.error();
+    if (auto may = may_be_witness(own->name, self.members); !may) return may.error();
   return TypeVerdict::change;
 }
 

@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/feature_list.h"
 #include "cluster/membership/reconcile.h"
 #include "cluster/metadata/zones.h"
 #include "cluster/raft/quorum.h"
@@ -58,16 +57,13 @@ bool limits_voters(const std::map<std::uint64_t, metadata::MemberDef>& members) 
 }
 
 bool limits_voters(const metadata::Catalogue& catalogue) {
-  return catalogue.has_flag(Feature::node_zones) && limits_voters(catalogue.members());
+  return limits_voters(catalogue.members());
 }
 
 Result<void> has_room_for_member(const metadata::Catalogue& catalogue) {
-  const bool limited = catalogue.has_flag(Feature::node_zones);
-  const std::size_t most = limited ? raft::kMaxLearners : raft::kMaxMembers;
-  if (catalogue.members().size() < most) return {};
+  if (catalogue.members().size() < raft::kMaxLearners) return {};
   return make_error(Errc::exhausted,
-                    fmt::format("a cluster has at most {} nodes{}", most,
-                                limited ? "" : " until the feature flag node_zones is enabled"));
+                    fmt::format("a cluster has at most {} nodes", raft::kMaxLearners));
 }
 
 std::optional<raft::Config> next_metadata_step(

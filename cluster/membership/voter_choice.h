@@ -21,7 +21,7 @@ inline constexpr std::size_t kMostMetadataVoters = 7;
 /// survives the loss of any zone only with fewer voters.
 bool limits_voters(const std::map<std::uint64_t, metadata::MemberDef>& members);
 
-/// The same for a catalogue. Its voters are limited only while the feature flag node_zones is on.
+/// The same for the members of a catalogue.
 bool limits_voters(const metadata::Catalogue& catalogue);
 
 /// Whether the metadata group can take one more node. Errors: exhausted.
@@ -30,7 +30,7 @@ Result<void> has_room_for_member(const metadata::Catalogue& catalogue);
 /// The next membership of the metadata group. It is the result of next_step() unless
 /// limits_voters() holds. Otherwise the votes are spread evenly over the zones, and a node that
 /// stands by replaces a voter that stops or for which `is_lost` holds. The new voter gets its vote
-/// before the old one loses its own. Requires: the feature flag node_zones is on.
+/// before the old one loses its own.
 std::optional<raft::Config> next_metadata_step(
     const std::map<std::uint64_t, metadata::MemberDef>& members, const raft::Config& current,
     raft::NodeId self, const Look& look, const std::function<bool(raft::NodeId)>& is_lost);

@@ -4,20 +4,13 @@
 
 #include <algorithm>
 
-#include "base/feature_list.h"
-
 namespace warren::membership {
 
 Result<void> may_be_witness(const std::string& name,
-                            const std::vector<metadata::MemberDef>& members,
-                            const std::vector<std::string>& enabled_flags) {
+                            const std::vector<metadata::MemberDef>& members) {
   const auto refused = [](const std::string& why) {
     return make_error(Errc::conflict, "cannot_be_witness: " + why);
   };
-  if (!has_feature(enabled_flags, Feature::witness))
-    return refused(
-        "a witness needs the feature flag witness. Upgrade all nodes, then type 'rabbitmqctl "
-        "enable_feature_flag witness'");
   std::size_t data_nodes = 0;
   for (const metadata::MemberDef& member : members) {
     if (member.name == name && member.witness) return {};  // It replaces its own lost data.
@@ -43,8 +36,7 @@ Result<void> may_be_witness(const std::string& name,
 
 Result<void> may_enter_as(NodeType type, const std::string& name, const NodeView& target) {
   if (!type.witness) return {};
-  return may_be_witness(name, target.members,
-                        {target.flags.enabled.begin(), target.flags.enabled.end()});
+  return may_be_witness(name, target.members);
 }
 
 Result<void> may_form_as(NodeType type, const std::string& name,

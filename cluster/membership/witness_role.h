@@ -13,11 +13,10 @@
 
 namespace warren::membership {
 
-/// Checks that a witness is useful in a cluster with these members and feature flags. A member
-/// called `name` is the node that the witness replaces. Errors: conflict, with advice.
+/// Checks that a witness is useful in a cluster with these members. A member called `name` is the
+/// node that the witness replaces. Errors: conflict, with advice.
 Result<void> may_be_witness(const std::string& name,
-                            const std::vector<metadata::MemberDef>& members,
-                            const std::vector<std::string>& enabled_flags);
+                            const std::vector<metadata::MemberDef>& members);
 
 /// Checks, before the node changes anything, that it may join the cluster of `target` as that type.
 Result<void> may_enter_as(NodeType type, const std::string& name, const NodeView& target);

@@ -14,7 +14,6 @@
 namespace warren::raft {
 
 inline constexpr std::size_t kMaxMembers = 64;  ///< voters of a group
-/// Earlier releases accept only kMaxMembers learners, so more need the feature flag node_zones.
 inline constexpr std::size_t kMaxLearners = 128;
 
 /// Who votes and who listens. Invariants: each list ascending and without repeats; no learner

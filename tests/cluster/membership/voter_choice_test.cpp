@@ -89,18 +89,12 @@ TEST(VoterChoice, TheMembershipOfAHundredNodesCanBeStored) {
 
 TEST(VoterChoice, ANodeBeyondTheLimitIsRefused) {
   metadata::Catalogue catalogue;
-  const auto grow_to = [&](std::uint64_t count) {
-    for (std::uint64_t id = catalogue.members().size() + 1; id <= count; ++id) {
-      ASSERT_TRUE(has_room_for_member(catalogue)) << id;
-      ASSERT_TRUE(
-          catalogue.apply(metadata::PutMember{{id, std::string(16, 'n'), std::to_string(id)}}));
-    }
-    EXPECT_FALSE(has_room_for_member(catalogue));
-  };
-  grow_to(64);
-  ASSERT_TRUE(
-      catalogue.apply(metadata::PutCluster{{std::string(16, 'c'), "east", {"node_zones"}}}));
-  grow_to(128);
+  for (std::uint64_t id = 1; id <= 128; ++id) {
+    ASSERT_TRUE(has_room_for_member(catalogue)) << id;
+    ASSERT_TRUE(
+        catalogue.apply(metadata::PutMember{{id, std::string(16, 'n'), std::to_string(id)}}));
+  }
+  EXPECT_FALSE(has_room_for_member(catalogue));
 }
 
 TEST(VoterChoice, VotesMoveWhenTagsAreAddedAndNeverFallBelowTheirNumber) {
