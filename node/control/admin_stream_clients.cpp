@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/feature_list.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/control/admin_values.h"
 #include "node/control/cluster_listing.h"
@@ -156,8 +155,6 @@ void with_stream_facts(
   if (!stream || !stream_protocol::is_readable_stream(stream->def()))
     return call.sink->fail(Errc::not_found, fmt::format("no stream '{}' in vhost '{}'",
                                                         call.text("stream"), call.vhost()));
-  if (!broker.catalogue().has_flag(Feature::stream_protocol))
-    return call.sink->fail(Errc::unsupported, "the feature flag stream_protocol is not enabled");
   const auto handle = std::make_shared<StreamHandle>(stream_protocol::link_to(broker, stream));
   broker.clients().keep(handle);
   handle->query(reference, [&broker, sink = call.sink, weak = std::weak_ptr(handle),
@@ -199,8 +196,6 @@ void reset_stream_offset(AdminCall& call) {
           return call.sink->fail(Errc::not_found, "There is no offset for the given reference.");
         broker::Broker& broker = call.broker();
         broker.clients().keep(handle);
-        const Millis now =
-            broker.catalogue().has_flag(Feature::offset_times) ? broker.wall_ms() : 0;
         handle->store_offset(
             reference, std::nullopt,
             [&broker, sink = call.sink, weak = std::weak_ptr<StreamHandle>(handle)](bool stored) {
@@ -209,7 +204,7 @@ void reset_stream_offset(AdminCall& call) {
               stored ? sink->done(boost::json::object{})
                      : sink->fail(Errc::unavailable, "The stream has no leader. Try again.");
             },
-            static_cast<std::uint64_t>(now));
+            static_cast<std::uint64_t>(broker.wall_ms()));
       });
 }
 

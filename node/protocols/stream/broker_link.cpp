@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/feature_list.h"
 #include "node/broker/broker.h"
 
 namespace warren::stream_protocol {
@@ -18,12 +17,7 @@ StreamLink link_to(broker::Broker& broker, std::shared_ptr<broker::QueueEndpoint
       return false;
     });
   };
-  return {std::move(stream),
-          &broker.env(),
-          [&broker] { return broker.next_holder(); },
-          later,
-          [&broker] { return broker.catalogue().has_flag(Feature::publisher_fences); },
-          [&broker] { return broker.catalogue().has_flag(Feature::offset_origins); }};
+  return {std::move(stream), &broker.env(), [&broker] { return broker.next_holder(); }, later};
 }
 
 }  // namespace warren::stream_protocol

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/error_cause.h"
-#include "base/feature_list.h"
 #include "base/text.h"
 
 namespace warren::stream_protocol {
@@ -26,10 +25,9 @@ PendingOffsets::~PendingOffsets() {
 void PendingOffsets::store(const Stream& stream, std::string_view reference, std::uint64_t offset,
                            Millis arrived_steady_ms) {
   // The times never go back, so that the offsets of one connection keep their order.
-  if (const broker::Broker& node = context_.broker();
-      node.catalogue().has_flag(Feature::offset_times))
-    last_arrived_ms_ =
-        std::max(last_arrived_ms_, node.wall_ms() - (node.steady_ms() - arrived_steady_ms));
+  const broker::Broker& node = context_.broker();
+  last_arrived_ms_ =
+      std::max(last_arrived_ms_, node.wall_ms() - (node.steady_ms() - arrived_steady_ms));
   const auto entry = latest_.try_emplace({stream->def().uid, std::string(reference)}).first;
   entry->second.stream = stream;
   entry->second.offset = offset;

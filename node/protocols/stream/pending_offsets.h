@@ -35,7 +35,7 @@ class PendingOffsets {
   struct Latest {
     Stream stream;
     std::uint64_t offset{0};
-    Millis arrived_ms{0};  ///< wall time; 0 without the feature flag offset_times
+    Millis arrived_ms{0};  ///< wall time
     std::size_t unanswered{0};
     bool is_refused{false}, awaits_repeat{false};
     bool may_be_stored{false};  ///< in spite of a refusal

@@ -88,8 +88,6 @@ class StreamHandle::State final : public broker::Publisher,
     wake();
   }
 
-  bool has_fences() const { return link.has_fences && link.has_fences(); }
-
   /// The newest fence that does not stop a pack which reached this node at `arrived_wall_ms`.
   std::uint64_t fence_limit(std::string_view reference, Millis arrived_wall_ms) const {
     const auto limit = static_cast<std::uint64_t>(std::max<Millis>(arrived_wall_ms, 0));
@@ -98,7 +96,6 @@ class StreamHandle::State final : public broker::Publisher,
 
   /// Returns true once for each outage that makes packs wait. A fence is not such an outage.
   bool resend(const std::string& reference, UnconfirmedPacks& packs) {
-    if (!has_fences()) return packs.resend();
     if (fenced || !packs.awaits_resend()) return false;
     if (!checked_.insert(reference).second) return packs.take_news_of_refusal();
     ask({reference},
@@ -123,7 +120,7 @@ class StreamHandle::State final : public broker::Publisher,
     if (packs != named.end() && packs->second.held_bytes() != 0)
       return done(make_error(Errc::unavailable, "the stream has not stored earlier messages",
                              Cause::queue_unreachable));
-    if (!fences || !has_fences()) return ask({reference}, done);
+    if (!fences) return ask({reference}, done);
     const auto note_fence = [this, reference, done](Result<StreamFacts> facts) {
       if (facts) note_own_fence(reference, facts->fence_ms);
       done(std::move(facts));
@@ -248,8 +245,7 @@ void StreamHandle::publish(std::string_view reference, std::span<const Published
     if (reference.empty())
       return state_->send(broker::make_pack({}, some, now), last, std::move(stored));
     UnconfirmedPacks& packs = state_->unconfirmed_of(reference);
-    std::optional<std::uint64_t> limit;
-    if (state_->has_fences()) limit = state_->fence_limit(reference, now - waited_ms);
+    const std::uint64_t limit = state_->fence_limit(reference, now - waited_ms);
     packs.add(broker::make_pack(reference, some, now, packs.highest_id(), limit), some.back().id,
               std::move(stored), state_->link.clock->steady_ms() - waited_ms);
   };
@@ -285,12 +281,10 @@ std::size_t StreamHandle::held_bytes() const {
 
 bool StreamHandle::store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
                                 std::function<void(bool)> done, std::uint64_t arrived_ms) {
-  const auto& has_origins = state_->link.has_offset_origins;
-  const std::string_view body = has_origins && has_origins() ? broker::kLogOrigin : "";
-  state_->send(
-      broker::make_carrier(broker::kOffsetRequest,
-                           broker::encode_offset({reference, offset, arrived_ms}), body, 0),
-      true, std::move(done));
+  state_->send(broker::make_carrier(broker::kOffsetRequest,
+                                    broker::encode_offset({reference, offset, arrived_ms}),
+                                    broker::kLogOrigin, 0),
+               true, std::move(done));
   return state_->is_last_under_way();
 }
 

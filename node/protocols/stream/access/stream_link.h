@@ -17,10 +17,6 @@ struct StreamLink {
   std::function<broker::HolderId()> next_holder;
   /// Runs the function soon, and never inside the call.
   std::function<void(std::function<void()>)> later;
-  /// Whether the feature flag publisher_fences is enabled. An empty function means that it is not.
-  std::function<bool()> has_fences{};
-  /// The same for the feature flag offset_origins.
-  std::function<bool()> has_offset_origins{};
 };
 
 }  // namespace warren::stream_protocol

@@ -45,15 +45,15 @@ UnconfirmedPacks::Stored UnconfirmedPacks::answered(bool stored) {
   return std::move(first.stored);
 }
 
-bool UnconfirmedPacks::resend(std::optional<std::uint64_t> fence) {
+bool UnconfirmedPacks::resend(std::uint64_t fence) {
   if (!awaits_resend()) return false;
   refused_ = false;
   // All earlier packs are confirmed. The stream may have forgotten the reference since, and would
   // then refuse a pack that names a predecessor for ever.
   BlockRef& first = packs_.front().record;
   replace(first, broker::without_predecessor(first));
-  if (fence) replace(first, broker::with_fence_limit(first, *fence));
-  passed_fence_ = fence.value_or(0);
+  replace(first, broker::with_fence_limit(first, fence));
+  passed_fence_ = fence;
   window_ = 1;
   send_more();
   return take_news_of_refusal();

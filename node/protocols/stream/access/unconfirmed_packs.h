@@ -36,7 +36,7 @@ class UnconfirmedPacks {
   Millis waiting_since() const { return packs_.front().arrived_ms; }
   /// Sends the first refused pack again. Returns true for the first attempt after a refusal.
   /// `fence` is the newest fence of the reference, which is older than all packs and so stops none.
-  bool resend(std::optional<std::uint64_t> fence = std::nullopt);
+  bool resend(std::uint64_t fence);
   /// Returns true once for each refusal that follows a stored pack, or is the first.
   bool take_news_of_refusal() { return !std::exchange(is_reported_, true); }
 

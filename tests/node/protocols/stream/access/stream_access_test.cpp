@@ -241,7 +241,6 @@ class StreamFences : public StreamAccess {
   StreamLink fenced_link(const Clock* clock = nullptr) {
     StreamLink fenced = link();
     if (clock != nullptr) fenced.clock = clock;
-    fenced.has_fences = [] { return true; };
     return fenced;
   }
   std::uint64_t last_id(StreamHandle& handle) {
@@ -381,14 +380,14 @@ TEST_F(HeldPacks, ARefusedPackIsStoredBeforeAllLaterOnes) {
   answer(true);
   answer(false);
   add(4);
-  EXPECT_FALSE(packs_.resend()) << "pack 3 is still in flight";
+  EXPECT_FALSE(packs_.resend(0)) << "pack 3 is still in flight";
   answer(true);
   EXPECT_EQ(confirmed_, Ids{1});
   EXPECT_GT(packs_.held_bytes(), 0U);
 
-  EXPECT_TRUE(packs_.resend());
+  EXPECT_TRUE(packs_.resend(0));
   answer(false);
-  EXPECT_FALSE(packs_.resend());
+  EXPECT_FALSE(packs_.resend(0));
   EXPECT_EQ(take_sent(), (Ids{2, 2}));
   EXPECT_EQ(last_predecessor_, std::nullopt) << "the stream may have forgotten the reference";
   answer(true);
@@ -407,7 +406,7 @@ TEST_F(HeldPacks, ALongBacklogIsSentInPortions) {
   add(1);
   answer(false);
   for (const std::uint64_t id : std::span(all).subspan(1)) add(id);
-  packs_.resend();
+  packs_.resend(0);
   answer(true);
   EXPECT_LT(sent_.size(), 200U);
   for (std::size_t n = 1; n < all.size(); ++n) answer(true);
