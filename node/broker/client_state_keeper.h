@@ -31,8 +31,6 @@ class ClientStateKeeper {
   /// advances it. The result is empty behind the last connection.
   virtual std::vector<metadata::ChangeClientState> list_owners(std::uint64_t& cursor,
                                                                std::size_t most) const = 0;
-  /// Returns the notice with which the connection has taken its client id, unless it is closed.
-  virtual std::optional<metadata::ChangeClientState> notice_of(std::uint64_t stamp) const = 0;
   /// Closes the connection, because a newer one on another node has its client id.
   virtual void displace_owner(std::uint64_t stamp) = 0;
 };

@@ -2,7 +2,6 @@
 // client. This node manages them alone and notifies the other nodes, without a disc write or a
 // majority.
 
-#include "base/feature_list.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
 #include "node/broker/owners/local_owners.h"
@@ -37,10 +36,9 @@ Result<void> check_unused(const metadata::Catalogue& catalogue,
 
 /// The name must be one that only one connection can have: a random one, or that of an MQTT
 /// session.
-bool may_be_node_local(const metadata::Catalogue& catalogue, const metadata::QueueDef& def) {
-  const bool unique = (!def.durable && def.name.starts_with("amq.gen-")) ||
-                      (routing::is_mqtt_session_queue(def) && catalogue.has_flag(Feature::mqtt));
-  return def.exclusive && unique && catalogue.has_flag(Feature::connection_queues);
+bool may_be_node_local(const metadata::QueueDef& def) {
+  const bool is_random = !def.durable && def.name.starts_with("amq.gen-");
+  return def.exclusive && (is_random || routing::is_mqtt_session_queue(def));
 }
 
 }  // namespace
@@ -61,7 +59,7 @@ bool Broker::decides(const metadata::Command& command) const {
     return queue != nullptr && queue->own && queue->home == options_.self;
   };
   if (const auto* declare = std::get_if<metadata::DeclareQueue>(&command)) {
-    return declare->def.home == options_.self && may_be_node_local(catalogue_, declare->def);
+    return declare->def.home == options_.self && may_be_node_local(declare->def);
   }
   if (const auto* gone = std::get_if<metadata::DeleteQueue>(&command))
     return ours(gone->vhost, gone->name);
@@ -138,9 +136,7 @@ void Broker::end_own(std::vector<metadata::QueueUid>& uids) {
 
 // ---- with the other nodes -------------------------------------------------------
 
-void Broker::ask_own() {
-  if (catalogue_.has_flag(Feature::connection_queues)) pipes_.ask_own();
-}
+void Broker::ask_own() { pipes_.ask_own(); }
 
 void Broker::own_wanted(pipe::MemberId member, bool opened) {
   OwnerAnnouncer& announcer = clients_.owners().announcer;

@@ -15,7 +15,7 @@ namespace warren::broker {
 /// applied. Its `expect` holds pairs of a key and a number. A node ignores the keys that it does
 /// not know. The following keys belong to this folder, and all others to the ClientStateKeeper.
 
-/// The number is the sender's OwnerClock. Older releases do not send this key.
+/// The number is the sender's OwnerClock.
 inline constexpr const char* kClockNotice = "t";
 /// The number is the uid of a queue of the receiver. A newer connection has a queue of its name.
 inline constexpr const char* kSupersededNotice = "q";

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/feature_list.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
 #include "node/broker/owners/local_owners.h"
@@ -17,13 +16,7 @@ constexpr int kSlicesInFlight = 8;
 }  // namespace
 
 void OwnerAnnouncer::announce_all(std::uint64_t member) {
-  const metadata::Catalogue& catalogue = broker_.catalogue();
-  if (!catalogue.has_flag(Feature::connection_queues) && !catalogue.has_flag(Feature::mqtt)) return;
-  // A member of an older release ends the session if it hears of a queue whose name it has itself.
-  // It sends all its queues before it answers the greeting, so such conflicts are settled by then.
-  const Stage first =
-      catalogue.has_flag(Feature::local_owners) ? Stage::client_ids : Stage::greeting;
-  passes_[member] = {.number = ++last_number_, .stage = first, .opens_session = true};
+  passes_[member] = {.number = ++last_number_, .stage = Stage::client_ids, .opens_session = true};
   send_slices(member);
 }
 
@@ -37,13 +30,14 @@ void OwnerAnnouncer::send_slices(std::uint64_t member) {
   // A member that is out of reach answers at once, which ends the pass.
   for (auto at = passes_.find(member); at != passes_.end(); at = passes_.find(member)) {
     Pass& pass = at->second;
-    const int window = pass.stage == Stage::greeting ? 1 : kSlicesInFlight;
-    if (pass.stage == Stage::sent || pass.unanswered >= window) return;
+    if (pass.stage == Stage::sent || pass.unanswered >= kSlicesInFlight) return;
     ++pass.unanswered;
     for (const std::string& command : next_slice(pass))
       broker_.pipes().tell_own_to(member, command, {});
+    // The member acknowledges this command, which ends the slice.
+    const metadata::ChangeClientState end{.vhost = "", .expect = {{kClockNotice, clock_.now()}}};
     broker_.pipes().tell_own_to(
-        member, end_of_slice(),
+        member, metadata::encode_command(end),
         [this, member, number = pass.number](bool taken) { answered(member, number, taken); });
   }
 }
@@ -59,7 +53,6 @@ std::vector<std::string> OwnerAnnouncer::next_slice(Pass& pass) {
     pass.stage = Stage::queues;
     pass.cursor = 0;
   }
-  if (pass.stage != Stage::queues) return slice;
   const metadata::Catalogue& catalogue = broker_.catalogue();
   const auto some = metadata::NodeLocalQueues::some_of(catalogue, broker_.options().self,
                                                        pass.cursor, kQueuesPerSlice);
@@ -72,37 +65,18 @@ std::vector<std::string> OwnerAnnouncer::next_slice(Pass& pass) {
   return slice;
 }
 
-/// The member acknowledges this command. Without the feature flag it may not know notices, but it
-/// ignores the deletion of a queue that does not exist.
-std::string OwnerAnnouncer::end_of_slice() {
-  if (!broker_.catalogue().has_flag(Feature::mqtt))
-    return metadata::encode_command(metadata::DeleteQueue{"", "", 0});
-  return metadata::encode_command(
-      metadata::ChangeClientState{.vhost = "", .expect = {{kClockNotice, clock_.now()}}});
-}
-
 void OwnerAnnouncer::answered(std::uint64_t member, std::uint64_t number, bool taken) {
   const auto at = passes_.find(member);
   if (at == passes_.end() || at->second.number != number) return;
   if (!taken) return void(passes_.erase(at));
   Pass& pass = at->second;
   --pass.unanswered;
-  if (pass.stage == Stage::greeting) pass.stage = Stage::client_ids;
   if (pass.stage != Stage::sent || pass.unanswered > 0) return send_slices(member);
   const Pass ended = passes_.extract(at).mapped();
   if (ended.repeats) announce_queues(member);
-  const metadata::Catalogue& catalogue = broker_.catalogue();
-  if (ended.opens_session && catalogue.has_flag(Feature::local_owners)) {
-    const metadata::ChangeClientState notice{.vhost = "", .expect = {{kAnnouncedNotice, 0}}};
-    broker_.pipes().tell_own_to(member, metadata::encode_command(notice), {});
-  }
-  if (!ended.opens_session || catalogue.has_flag(Feature::local_owners) ||
-      !catalogue.has_flag(Feature::mqtt))
-    return;
-  // The member has now given up its superseded queues. A third member of an older release may have
-  // taken one of them in the place of this node's queue.
-  for (const std::uint64_t other : broker_.pipes().heard())
-    if (other != member) announce_queues(other);
+  if (!ended.opens_session) return;
+  const metadata::ChangeClientState notice{.vhost = "", .expect = {{kAnnouncedNotice, 0}}};
+  broker_.pipes().tell_own_to(member, metadata::encode_command(notice), {});
 }
 
 }  // namespace warren::broker

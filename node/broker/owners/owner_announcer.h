@@ -26,7 +26,7 @@ class OwnerAnnouncer {
   void announce_queues(std::uint64_t member);
 
  private:
-  enum class Stage : std::uint8_t { greeting, client_ids, queues, sent };
+  enum class Stage : std::uint8_t { client_ids, queues, sent };
   struct Pass {
     std::uint64_t number{0};
     Stage stage{Stage::queues};
@@ -37,7 +37,6 @@ class OwnerAnnouncer {
 
   void send_slices(std::uint64_t member);
   std::vector<std::string> next_slice(Pass& pass);
-  std::string end_of_slice();
   void answered(std::uint64_t member, std::uint64_t number, bool taken);
 
   Broker& broker_;

@@ -4,7 +4,6 @@
 #include <variant>
 
 #include "base/bound.h"
-#include "base/feature_list.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
 #include "node/broker/owners/local_owners.h"
@@ -15,10 +14,6 @@ namespace warren::broker {
 namespace {
 
 constexpr Bound<std::size_t> kForgottenPerSlice{"forgotten peer queues", 16, 1};
-/// A node whose ticks are this far apart has been paused.
-constexpr Millis kPausedTickMs = 2'000;
-/// The other members open their sessions within this time after an absence.
-constexpr Millis kRecentAbsenceMs = 60'000;
 
 /// The queues of a silent member stay this long while this node has a majority.
 Millis absent_queues_kept_ms(Broker& broker) {
@@ -69,16 +64,15 @@ PeerQueues::Taken PeerQueues::take_queue(std::uint64_t member,
     // Either this node has yet to apply the deletion of the logged queue, or the member has yet to
     // apply its declaration.
     if (!former->own) return Taken::later;
-    const bool is_ordered = former->owner_stamp != 0 && def.owner_stamp != 0;
     if (former->home == member || awaits_sweep(*former)) {
       remove(*former);
-    } else if (is_ordered && owner_of_queue(def).is_older_than(owner_of_queue(*former))) {
+    } else if (owner_of_queue(def).is_older_than(owner_of_queue(*former))) {
       tell_superseded(def);
       return Taken::yes;
     } else if (former->home != broker_.options().self) {
-      supersede(*former, is_ordered);
-    } else if (const auto refusal = contest_own(*former, def)) {
-      return *refusal;
+      supersede(*former);
+    } else {
+      give_up(former->uid);
     }
   }
   if (const auto sweep = sweeps_.find(member); sweep != sweeps_.end())
@@ -89,24 +83,6 @@ PeerQueues::Taken PeerQueues::take_queue(std::uint64_t member,
     broker_.pipes().tell_own_to(member, metadata::encode_command(notice), {});
   }
   return apply(declare);
-}
-
-/// Gives this node's queue up and returns nothing, or keeps it. A queue of an older release has no
-/// stamp. It counts as the newer one only if this node has just been away, since clients leave such
-/// a node. After a wrong guess the client connects once more, which ends the other connection.
-std::optional<PeerQueues::Taken> PeerQueues::contest_own(const metadata::QueueDef& own,
-                                                         const metadata::QueueDef& other) {
-  note_absence();  // After a pause, frames may come before the first tick.
-  const bool was_away =
-      own.owner_stamp <= absent_stamp_ && broker_.steady_ms() - absent_ms_ < kRecentAbsenceMs;
-  if (other.owner_stamp != 0 || own.owner_stamp == 0 || was_away) {
-    give_up(own.uid);
-    return std::nullopt;
-  }
-  const ClientStateKeeper* keeper = broker_.clients().state_keeper();
-  if (const auto notice = keeper == nullptr ? std::nullopt : keeper->notice_of(own.owner_stamp))
-    broker_.pipes().tell_own_to(other.home, metadata::encode_command(*notice), {});
-  return Taken::later;
 }
 
 PeerQueues::Taken PeerQueues::apply(const metadata::Command& command) {
@@ -147,24 +123,18 @@ void PeerQueues::make_room(const std::string& vhost, const std::string& name, st
       stamp == 0 ? nullptr : broker_.catalogue().find_queue(vhost, name);
   if (def != nullptr && def->own && def->home != self &&
       owner_of_queue(*def).is_older_than({stamp, self}))
-    supersede(*def, def->owner_stamp != 0);
+    supersede(*def);
 }
 
 void PeerQueues::remove(const metadata::QueueDef& def) {
   // A node without a majority must not end the subscribers of the healthy nodes when it returns.
-  if (awaits_sweep(def) && broker_.catalogue().has_flag(Feature::local_owners) &&
-      !broker_.pipes().answers(def.home) && !broker_.env().lacks_majority())
+  if (awaits_sweep(def) && !broker_.pipes().answers(def.home) && !broker_.env().lacks_majority())
     unrouted_[def.home].insert(def.uid);
   (void)apply(metadata::DeleteQueue{def.vhost, def.name, def.uid});
 }
 
-/// Without an order, only the two members with the queues can decide. This node asks until one of
-/// the queues is gone.
-void PeerQueues::supersede(const metadata::QueueDef& def, bool is_ordered) {
-  if (is_ordered)
-    tell_superseded(def);
-  else
-    broker_.pipes().ask_own(def.home);
+void PeerQueues::supersede(const metadata::QueueDef& def) {
+  tell_superseded(def);
   remove(def);
 }
 
@@ -202,28 +172,13 @@ void PeerQueues::note_replaced(const std::vector<metadata::Effect>& effects) {
   }
 }
 
-void PeerQueues::tick() {
-  note_absence();
-  begin_due_sweeps();
-}
-
-void PeerQueues::note_absence() {
-  const Millis now = broker_.steady_ms();
-  const std::optional<Millis> before = std::exchange(ticked_ms_, now);
-  if ((!before || now - *before < kPausedTickMs) && !broker_.env().lacks_majority()) return;
-  absent_ms_ = now;
-  absent_stamp_ = clock_.now();
-}
-
 // ---- the end of a session -----------------------------------------------------------------------
 
 void PeerQueues::forget(std::uint64_t member) {
   sweeps_[member] = {.waits_until = broker_.env().running_ms() + absent_queues_kept_ms(broker_)};
-  // An older release would refuse the publishes for queues that it has deleted meanwhile.
-  if (!broker_.catalogue().has_flag(Feature::local_owners)) begin_sweep(member);
 }
 
-void PeerQueues::begin_due_sweeps() {
+void PeerQueues::tick() {
   const Millis now = broker_.env().running_ms();
   std::vector<std::uint64_t> due;
   for (auto& [member, sweep] : sweeps_) {

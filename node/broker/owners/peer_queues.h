@@ -38,6 +38,7 @@ class PeerQueues {
   /// Call with the effects of a logged DeclareQueue, which replaces a node-local queue of its name,
   /// or with those of a snapshot.
   void note_replaced(const std::vector<metadata::Effect>& effects);
+  /// Begins the sweeps whose wait has ended.
   void tick();
 
  private:
@@ -49,15 +50,12 @@ class PeerQueues {
   };
 
   Taken take_queue(std::uint64_t member, const metadata::DeclareQueue& declare);
-  std::optional<Taken> contest_own(const metadata::QueueDef& own, const metadata::QueueDef& other);
   Taken apply(const metadata::Command& command);
   void remove(const metadata::QueueDef& def);
-  void supersede(const metadata::QueueDef& def, bool is_ordered);
+  void supersede(const metadata::QueueDef& def);
   void tell_superseded(const metadata::QueueDef& def);
   void give_up(metadata::QueueUid uid);
   void end_after_gap(std::uint64_t member, metadata::QueueUid uid);
-  void note_absence();
-  void begin_due_sweeps();
   bool sweep_some(std::uint64_t member);
   bool awaits_sweep(const metadata::QueueDef& def) const;
 
@@ -66,10 +64,6 @@ class PeerQueues {
   std::map<std::uint64_t, Sweep> sweeps_;  ///< by member
   /// By member, the queues that were removed in its absence. They may have missed messages.
   std::map<std::uint64_t, std::set<metadata::QueueUid>> unrouted_;
-  std::optional<Millis> ticked_ms_;
-  /// When this node was last paused or without a majority, by the steady clock and as a stamp.
-  Millis absent_ms_{0};
-  std::uint64_t absent_stamp_{0};
 };
 
 }  // namespace warren::broker

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "base/feature_list.h"
 #include "node/access/limit_names.h"
 #include "node/broker/broker.h"
 #include "node/broker/memory/definition_room.h"
@@ -25,8 +24,6 @@ StateBytes budgets_of(Broker& broker) { return sessions_of(broker).budgets(); }
 
 Result<void> check_budget(const metadata::Catalogue& catalogue, const Change& change,
                           StateBytes budgets) {
-  if (!catalogue.has_flag(Feature::mqtt) || !catalogue.has_flag(Feature::native_messages))
-    return make_error(Errc::unsupported, "MQTT needs the feature flags mqtt and native_messages");
   const metadata::ClientState* own = state_of(catalogue, change.vhost);
   for (const Entry& entry : change.put) {
     const Entry* former = own == nullptr ? nullptr : own->find(entry.key);
@@ -57,7 +54,7 @@ Result<void> check_budget(Broker& broker, const Change& change) {
 
 Result<void> apply_vhost_limits(const metadata::Catalogue& catalogue, Change& change) {
   const metadata::Vhost* vhost = catalogue.find_vhost(change.vhost);
-  if (vhost == nullptr || !catalogue.has_flag(Feature::quotas)) return {};
+  if (vhost == nullptr) return {};
   for (const Entry& entry : change.put) {
     const char kind = entry.key.front();
     if (kind != kSession && kind != kRetained) continue;

@@ -30,8 +30,7 @@ StateBytes used_bytes(const metadata::Catalogue& catalogue);
 /// Requires: install_sessions() has been called.
 StateBytes budgets_of(Broker& broker);
 
-/// Errors: exhausted, if the change makes the state grow beyond a budget; unsupported, without the
-/// feature flag.
+/// Errors: exhausted, if the change makes the state grow beyond a budget.
 Result<void> check_budget(const metadata::Catalogue& catalogue,
                           const metadata::ChangeClientState& change, StateBytes budgets);
 /// Checks against the catalogue, the budgets and the memory of this broker.

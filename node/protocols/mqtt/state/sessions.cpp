@@ -17,14 +17,11 @@ namespace {
 constexpr Millis kHandOverMs = 3'000;
 /// A resumed session waits this long for the consumers of its former connection to go.
 constexpr Millis kConsumersGoneMs = 10'000;
-/// A notice of an older release closes a connection of this age whatever its stamp, because that
-/// release does not follow the clocks of the other nodes.
-constexpr Millis kSimultaneousMs = 5'000;
 /// A CONNECT that has waited longer in its socket is ordered by the time of its arrival.
 constexpr Millis kUsualUnreadMs = 250;
 /// A node tells the others when a connection has waited this long for its session.
 constexpr Millis kLongWaitMs = 500;
-/// The key of that notice. Older releases ignore it, like any key that names no session.
+/// The key of that notice.
 constexpr const char* kWaitingNotice = "w";
 /// The key of a notice about a connection that is not new begins with this. The notice about a new
 /// one has the session's key.
@@ -144,10 +141,8 @@ void Sessions::open(const std::shared_ptr<Connection>& connection) {
 }
 
 void Sessions::on_notice(std::uint64_t member, const Change& notice) {
-  bool follows_clocks = false;
   for (const auto& [key, stamp] : notice.expect) {
     if (key == kWaitingNotice) returning_.note_waiting();
-    follows_clocks = follows_clocks || key == kClockNotice;
     const bool is_new = key.starts_with(kSession);
     if (!is_new && !key.starts_with(kConnectedNotice)) continue;
     if (is_new) returning_.note_arrival(find_entry(broker_, notice.vhost, key));
@@ -155,8 +150,7 @@ void Sessions::on_notice(std::uint64_t member, const Change& notice) {
     const auto found = connections_.find({notice.vhost, std::string_view(key).substr(1)});
     if (found == connections_.end()) continue;
     const Connection& own = *found->second;
-    if (Owner{own.stamp, broker_.options().self}.is_older_than({stamp, member}) ||
-        (is_new && !follows_clocks && broker_.steady_ms() - own.opened_ms > kSimultaneousMs)) {
+    if (Owner{own.stamp, broker_.options().self}.is_older_than({stamp, member})) {
       displace(found->second, Displaced::taken_over);
     } else if (is_new) {
       // The sender may have heard of this connection before it had one of its own.
@@ -176,11 +170,6 @@ std::vector<Change> Sessions::list_owners(std::uint64_t& cursor, std::size_t mos
     cursor = connection.stamp;
   }
   return notices;
-}
-
-std::optional<Change> Sessions::notice_of(std::uint64_t stamp) const {
-  const auto found = by_stamp_.find(stamp);
-  return found == by_stamp_.end() ? std::nullopt : std::optional(take_over_notice(*found->second));
 }
 
 void Sessions::displace_owner(std::uint64_t stamp) {

@@ -62,7 +62,6 @@ class Sessions final : public ClientStateKeeper {
   void tick() override;
   void on_notice(std::uint64_t member, const Change& notice) override;
   std::vector<Change> list_owners(std::uint64_t& cursor, std::size_t most) const override;
-  std::optional<Change> notice_of(std::uint64_t stamp) const override;
   void displace_owner(std::uint64_t stamp) override;
   void on_queue_deleted(const metadata::QueueDef& queue) override;
 

@@ -9,15 +9,9 @@ namespace {
 
 class OwnersTest : public StateCluster {
  protected:
-  OwnersTest() {
-    metadata::ClusterDef cluster = broker(1).catalogue().cluster();
-    cluster.flags.insert(cluster.flags.begin(), "connection_queues");
-    everywhere(metadata::PutCluster{cluster});
-  }
-
   static std::string queue_of(const std::string& id) { return "mqtt-subscription-" + id + "qos0"; }
 
-  /// Declares and binds the queue of a clean session. The stamp 0 is that of an older release.
+  /// Declares and binds the queue of a clean session.
   test::TestClient& subscribe(MemberId at, const std::string& id, std::uint64_t stamp) {
     test::TestClient& client = client_on(at);
     client.session().owner_stamp = stamp;
@@ -239,24 +233,20 @@ TEST_F(OwnersTest, AQueueThatAnOldEntryOfTheLogReplacesIsAskedForAgain) {
   EXPECT_EQ(homes("lamp"), all_say(2));
 }
 
-TEST_F(OwnersTest, AQueueWithoutAStampWinsOnlyAgainstANodeThatWasAway) {
-  const auto old = subscriber(2, "lamp");
-  run(1'000);
+// An AMQP client may declare an exclusive queue with the name of a session's queue.
+TEST_F(OwnersTest, AQueueWithoutAStampYieldsToTheQueueOfASession) {
   isolate(2);
+  const auto device = dial(2, {"/", "lamp"});
+  run(5'000);
+  ASSERT_TRUE(device->is_open());
+  subscribe(2, "lamp", device->handle.stamp());
   subscribe(3, "lamp", 0);
-  pass(5'000);  // The broker does not tick.
-  const metadata::QueueDef unstamped = *broker(3).catalogue().find_queue("/", queue_of("lamp"));
-  PeerQueues& peer_queues = broker(2).clients().owners().peer_queues;
-  EXPECT_EQ(peer_queues.take(3, metadata::DeclareQueue{unstamped}), PeerQueues::Taken::yes);
-  EXPECT_EQ(old->displaced, Displaced::taken_over);
-
-  run(500);
-  const auto later = subscriber(2, "later");
-  metadata::QueueDef other = unstamped;
-  other.name = queue_of("later");
-  ++other.uid;
-  EXPECT_EQ(peer_queues.take(3, metadata::DeclareQueue{other}), PeerQueues::Taken::later);
-  EXPECT_TRUE(later->is_open());
+  ASSERT_EQ(home(1, "lamp"), 3U);
+  mend(2, 1);
+  mend(2, 3);
+  run(1'500);
+  EXPECT_TRUE(device->is_open());
+  EXPECT_EQ(homes("lamp"), all_say(2));
 }
 
 TEST(OwnerClockTest, StampsRiseAndDoNotRunAheadOfTheTime) {
