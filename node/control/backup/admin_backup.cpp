@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/encoding.h"
-#include "base/feature_list.h"
 #include "base/json_text.h"
 #include "base/release.h"
 #include "base/text.h"
@@ -27,15 +26,6 @@ namespace {
 constexpr Millis kRecordBackupMs = 5'000;
 constexpr std::size_t kBackupQueuesPerStep = 32;
 
-Result<> check_restorable(const metadata::Catalogue& catalogue) {
-  if (auto primary = broker::check_primary(catalogue); !primary) return primary;
-  if (catalogue.has_flag(Feature::message_restore)) return {};
-  return make_error(Errc::conflict,
-                    fmt::format("a restore needs the feature flag {0}; when all nodes are "
-                                "upgraded, run 'rabbitmqctl enable_feature_flag {0}'",
-                                feature_name(Feature::message_restore)));
-}
-
 json::object backup_facts(const AdminCall& call) {
   const metadata::Catalogue& catalogue = call.broker().catalogue();
   json::array nodes;
@@ -45,12 +35,10 @@ json::object backup_facts(const AdminCall& call) {
                      {"cluster_name", call.broker().options().cluster_name},
                      {"product_version", release().version},
                      {"nodes", std::move(nodes)}};
-  facts["mqtt_state"] = catalogue.has_flag(Feature::mqtt);
-  facts["inert_queues"] = catalogue.has_flag(Feature::inert_queues);
-  facts["restore_marks"] = catalogue.has_flag(Feature::restore_marks);
-  facts["copied_routes"] =
-      catalogue.has_flag(Feature::copied_routes) && catalogue.has_flag(Feature::stored_keys);
-  if (const auto restorable = check_restorable(catalogue); !restorable)
+  // The tool of release 0.8.0 leaves these parts out unless the node reports them.
+  for (const char* part : {"mqtt_state", "inert_queues", "restore_marks", "copied_routes"})
+    facts[part] = true;
+  if (const auto restorable = broker::check_primary(catalogue); !restorable)
     facts["restore_refusal"] = restorable.error().text;
   if (const auto run = broker::unfinished_restore(catalogue, call.text("restore")))
     facts["run"] = *run;
@@ -115,7 +103,7 @@ void backup_finished(AdminCall& call) {
 
 void restore_started(AdminCall& call) {
   const metadata::Catalogue& catalogue = call.broker().catalogue();
-  if (const auto restorable = check_restorable(catalogue); !restorable)
+  if (const auto restorable = broker::check_primary(catalogue); !restorable)
     return call.sink->fail(Errc::conflict, restorable.error().text);
   const std::string key = call.text("restore");
   std::string run = call.text("run");
@@ -149,7 +137,6 @@ void activate_queue(AdminCall& call) {
   if (queue == nullptr)
     return call.sink->fail(Errc::not_found, (exchange ? "no delayed " : "no ") + object);
   const json::object not_inert{{"message", "The " + object + " is not inert"}};
-  if (!catalogue.has_flag(Feature::inert_queues)) return call.sink->done(not_inert);
   call.broker().apply_all({metadata::Activate{call.vhost(), name, exchange}},
                           [sink = call.sink, not_inert](const Result<void>& result) {
                             if (result) return sink->done(json::object{});

@@ -110,9 +110,6 @@ Result<json::value> ClusterLink::try_call(const std::string& method, const json:
 
 Result<ClusterCatalogue> ClusterLink::catalogue(const std::string& restore) {
   auto answer = call("backup_catalogue", {{"restore", restore}});
-  if (!answer && answer.error().code == Errc::unsupported)
-    return make_error(Errc::conflict,
-                      "node " + node_ + " runs a release without backups; upgrade it first");
   if (!answer) return answer.error();
   ClusterCatalogue catalogue;
   for (const json::value& row : backup::list_field(*answer, "queues")) {

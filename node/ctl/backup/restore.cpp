@@ -28,9 +28,6 @@ namespace {
 
 constexpr Millis kDefinitionsMs = 600'000;
 constexpr std::size_t kMostRefusalsShown = 10;
-constexpr const char* kNeedsInertFlag =
-    "needs the feature flag inert_queues; when all nodes are upgraded, run 'rabbitmqctl "
-    "enable_feature_flag inert_queues'";
 /// After this time, the queues of an interrupted restore have probably been put to use.
 constexpr std::uint64_t kResumeWithinMs = std::uint64_t{24} * 3600 * 1000;
 
@@ -46,6 +43,18 @@ std::uint64_t restore_hash(std::string_view text) {
   std::uint64_t hash = 0xcbf29ce484222325;
   for (const char byte : text) hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3;
   return hash;
+}
+
+/// A node of release 0.8.0 reports these facts as false while its feature flags are disabled.
+Result<> check_can_restore(const json::value& facts) {
+  if (std::string why = backup::text_field(facts, "restore_refusal"); !why.empty())
+    return make_error(Errc::unavailable, std::move(why));
+  for (const char* fact : {"inert_queues", "restore_marks", "copied_routes"})
+    if (!backup::flag_field(facts, fact))
+      return make_error(Errc::conflict,
+                        "a restore needs feature flags that the cluster has not enabled; run "
+                        "'rabbitmqctl enable_feature_flag all'");
+  return {};
 }
 
 /// One run of the command, from the plan to the last message.
@@ -79,9 +88,6 @@ class Restore {
   Result<> find_targets(const ClusterCatalogue& catalogue);
   Result<> foresee(const json::value& live, const ClusterCatalogue& catalogue,
                    backup::InputFile& file, backup::FrameReader& frames);
-  void warn_of_missing_flags() const;
-  /// Whether only the missing flag restore_marks could protect what clients publish meanwhile.
-  bool lacks_marks() const { return !marks_messages_ && !forecast_.dropping_receivers().empty(); }
   bool is_unused(const Queue& queue) const;
   std::vector<RestoreForecast::Load> forecast_loads() const;
   void judge(Queue& queue, const ClusterCatalogue& catalogue) const;
@@ -103,10 +109,8 @@ class Restore {
   json::value changes_;                                  ///< the dry run of the import
   std::map<backup::QueueName, std::string> endangered_;  ///< queues that would lose live messages
   std::vector<Queue> queues_;                            ///< in the order of loading
-  std::string key_;             ///< names this file and these targets in the cluster
-  std::string run_;             ///< names this attempt and those that it continues
-  bool takes_routes_{false};    ///< the cluster can store the routes of delayed messages
-  bool marks_messages_{false};  ///< full queues refuse the messages of this restore
+  std::string key_;  ///< names this file and these targets in the cluster
+  std::string run_;  ///< names this attempt and those that it continues
   bool resumed_{false};
   bool continues_{false};    ///< it resumes so soon that the targets may hold messages
   std::uint64_t now_ms_{0};  ///< the cluster's time
@@ -114,14 +118,9 @@ class Restore {
 };
 
 Result<> Restore::make_plan(const json::value& live) {
-  const auto catalogue = link_.catalogue();
-  if (!catalogue) return catalogue.error();
-  const bool has_flag = backup::flag_field(catalogue->facts, "inert_queues");
-  if (invocation_.flag("inert") && !has_flag)
-    return make_error(Errc::conflict, std::string("--inert ") + kNeedsInertFlag);
   backup::RestoreRequest request{option_of(invocation_, "vhost"), option_of(invocation_, "queue"),
                                  option_of(invocation_, "as"), option_of(invocation_, "to_vhost")};
-  request.inert = has_flag && (request.new_name || invocation_.flag("inert"));
+  request.inert = request.new_name || invocation_.flag("inert");
   auto plan = backup::plan_restore(summary_, request, live);
   if (!plan) return plan.error();
   plan_ = std::move(*plan);
@@ -147,30 +146,16 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   key_ = fmt::format("{:016x}", restore_hash(identity));
   const auto catalogue = link_.catalogue(key_);
   if (!catalogue) return catalogue.error();
-  if (std::string why = backup::text_field(catalogue->facts, "restore_refusal"); !why.empty())
-    return make_error(Errc::unavailable, std::move(why));
+  if (auto able = check_can_restore(catalogue->facts); !able) return able;
   run_ = backup::text_field(catalogue->facts, "run");
   resumed_ = !run_.empty() && !invocation_.flag("start_over");
   now_ms_ = backup::number_field(catalogue->facts, "now_ms");
   continues_ = resumed_ && is_recent_run(run_, now_ms_);
-  marks_messages_ = backup::flag_field(catalogue->facts, "restore_marks");
   if (!resumed_) run_ = fmt::format("{}-{}", now_ms_, backup::new_backup_id());
   if (auto found = find_targets(*catalogue); !found) return found;
   if (auto foreseen = foresee(*live, *catalogue, file, frames); !foreseen) return foreseen;
   for (Queue& queue : queues_) judge(queue, *catalogue);
-  takes_routes_ = backup::flag_field(catalogue->facts, "copied_routes");
-  warn_of_missing_flags();
   return {};
-}
-
-void Restore::warn_of_missing_flags() const {
-  const auto has_routes = [](const backup::QueuePart& part) { return part.routes.has_value(); };
-  for (const Queue& queue : queues_)
-    if (!takes_routes_ && std::ranges::any_of(queue.saved->parts, has_routes))
-      context_.world.err << fmt::format(
-          "Warning: without the feature flags copied_routes and stored_keys, the due messages of "
-          "{} are routed anew by its bindings\n",
-          describe(queue.target.name));
 }
 
 Result<> Restore::find_targets(const ClusterCatalogue& catalogue) {
@@ -180,7 +165,7 @@ Result<> Restore::find_targets(const ClusterCatalogue& catalogue) {
     const auto found = catalogue.queues.find(queue.target.name);
     queue.target.uid = found != catalogue.queues.end() ? found->second.uid : 0;
     queue.target.source = restore_hash(fmt::format("{} {}", run_, queue.number)) >> 1 | 1;
-    if (marks_messages_) queue.target.restore = key_;
+    queue.target.restore = key_;
     targets.push_back(&queue.target);
   }
   if (auto asked = loader_.ask(targets); !asked) return asked;
@@ -213,14 +198,6 @@ Result<> Restore::foresee(const json::value& live, const ClusterCatalogue& catal
   auto changes = import(plan_.definitions, true);
   if (!changes) return changes.error();
   changes_ = std::move(*changes);
-  if (!backup::field(changes_, "limits").is_array()) {
-    const std::string why =
-        "node " + link_.answered_by() +
-        " runs a release that cannot tell which messages a restore would remove";
-    if (invocation_.flag("append") || option_of(invocation_, "as"))
-      return make_error(Errc::conflict, why + "; upgrade it, or choose another node with -n");
-    context_.world.err << "Warning: " << why << "\n";
-  }
   std::set<backup::QueueName> stores = catalogue.exchange_stores();
   for (const Queue& queue : queues_)
     if (queue.target.name.delayed) stores.insert(queue.target.name);
@@ -229,14 +206,9 @@ Result<> Restore::foresee(const json::value& live, const ClusterCatalogue& catal
   const std::vector<RestoreForecast::Load> loads = forecast_loads();
   if (auto counted = forecast_.count(loads, file, frames, now_ms_); !counted) return counted;
   // Only a queue itself can tell its live messages from the dead letters of an earlier attempt.
-  auto endangered = forecast_.endangered(loads, !(continues_ && marks_messages_));
+  auto endangered = forecast_.endangered(loads, !continues_);
   if (!endangered) return endangered.error();
   endangered_ = std::move(*endangered);
-  if (lacks_marks())
-    for (const backup::QueueName& name : forecast_.dropping_receivers())
-      endangered_[name] =
-          "has a length limit, and without the feature flag restore_marks, restored messages that "
-          "move on to it could push out live ones";
   return {};
 }
 
@@ -256,8 +228,7 @@ void Restore::judge(Queue& queue, const ClusterCatalogue& catalogue) const {
   else if (queue.target.held > 0 && !continues_ && !appends)
     queue.refusal = "holds " + count_text(queue.target.held, "message");
   else if (needs_inert && outcome.may_lose)
-    queue.refusal = queue.exists ? "exists and is not inert, so restored messages could leave it"
-                                 : std::string("would have to be inert, which ") + kNeedsInertFlag;
+    queue.refusal = "exists and is not inert, so restored messages could leave it";
 }
 
 Result<> Restore::refusals() const {
@@ -271,13 +242,6 @@ Result<> Restore::refusals() const {
   for (const auto& [name, why] : refused)
     if (++count <= most) text += fmt::format("{} {}\n", describe(name), why);
   if (count > most) text += fmt::format("and {} more; --dry-run shows all\n", count - most);
-  if (lacks_marks())
-    return make_error(Errc::conflict,
-                      text +
-                          "Nothing was changed, because a restore never removes live messages. "
-                          "When all nodes are upgraded, run 'rabbitmqctl enable_feature_flag "
-                          "restore_marks'. Until then, use --queue NAME --as NEW_NAME to restore "
-                          "an inert copy.");
   if (std::ranges::all_of(queues_, [](const Queue& queue) { return queue.refusal.empty(); }))
     return make_error(Errc::conflict,
                       text +
@@ -412,7 +376,6 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
     shovels["parameters"] = plan_.shovels;
     if (const auto imported = import(shovels, false); !imported) return imported.error();
   }
-  if (!marks_messages_) return {};
   const auto stuck = await_departures(link_, *catalogue, forecast_.senders());
   if (!stuck) return stuck.error();
   if (!stuck->empty())
@@ -436,7 +399,7 @@ Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& fr
     loaded_before_ += queue.saved->messages - missing_volume(queue).messages;
     for (const backup::QueuePart& part : queue.saved->parts) {
       if (part.next <= queue.target.next) continue;
-      wanted.push_back({part.place, queue.target.next, takes_routes_ ? part.routes : std::nullopt});
+      wanted.push_back({part.place, queue.target.next, part.routes});
       parts.emplace_back(&queue.target, part.messages);
     }
   }

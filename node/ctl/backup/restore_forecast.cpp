@@ -153,7 +153,6 @@ Result<std::map<backup::QueueName, std::string>> RestoreForecast::endangered(
       const auto limits = limits_.find(name);
       if (limits == limits_.end() || !limits->second.limits_length()) continue;
       limited_.insert(name);
-      if (load.missing.messages != 0 && !limits->second.inert) dropping_receivers_.insert(name);
     }
   }
   std::vector<backup::QueueName> exposed;

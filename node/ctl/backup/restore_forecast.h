@@ -45,9 +45,6 @@ class RestoreForecast {
   /// messages count only `with_forwarded`. Order: after count().
   Result<std::map<backup::QueueName, std::string>> endangered(const std::vector<Load>& loads,
                                                               bool with_forwarded);
-  /// The queues that drop their oldest messages at a length limit, and that get dead letters or due
-  /// messages from the part of the backup that is still to be loaded. Order: after endangered().
-  const std::set<backup::QueueName>& dropping_receivers() const { return dropping_receivers_; }
   /// Fails if restored messages move on to a queue with a length limit that is down, because that
   /// queue cannot refuse them.
   Result<> check_limits_available();
@@ -74,7 +71,6 @@ class RestoreForecast {
   std::map<backup::QueueName, Outcome> outcomes_;
   std::set<backup::QueueName> senders_;
   std::set<backup::QueueName> limited_;  ///< the queues with a length limit that they send to
-  std::set<backup::QueueName> dropping_receivers_;
 };
 
 /// Adds the counts to a row of a dry run, or to the result of a restore.
