@@ -65,10 +65,6 @@ void DefinitionFeed::compare(const metadata::Command& command) {
     ByteWriter out(page_);
     out.u8(static_cast<std::uint8_t>(DefinitionChange::put));
     out.str32(bytes);
-    if (const auto* declare = std::get_if<metadata::DeclareQueue>(&command)) {
-      const metadata::QueueDef& queue = *env_.catalogue().find_queue(declare->def.uid);
-      if (queue.revision != 0 || !queue.former.empty()) has_altered_queues_ = true;
-    }
   }
   at->second = {hash, round_};
 }

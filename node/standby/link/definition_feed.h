@@ -29,8 +29,6 @@ class DefinitionFeed {
   /// Answers with a page of changes. The field `more` says that the comparison has further pages,
   /// and `took_ms` how long this page took. Errors: conflict, while another page is being made.
   void next_page(Reply reply);
-  /// Whether the pages so far have held a queue that was altered.
-  bool has_altered_queues() const { return has_altered_queues_; }
 
  private:
   struct Sent {
@@ -50,7 +48,6 @@ class DefinitionFeed {
   std::optional<std::string> sweep_from_;  ///< set while deleted definitions are looked for
   std::string page_;
   bool busy_{false};
-  bool has_altered_queues_{false};
   const std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

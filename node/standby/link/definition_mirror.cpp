@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "base/bytes.h"
-#include "base/feature_list.h"
 #include "cluster/metadata/inert.h"
 #include "node/broker/definitions/admission.h"
 #include "node/standby/link/definition_feed.h"
@@ -174,7 +173,7 @@ bool DefinitionMirror::compare_queue(const metadata::QueueDef& local, const Want
   if (copy.source != source_of(site_, wanted.queue) || outdated_.contains(copy.uid)) return false;
   const auto command = metadata::decode_command(wanted.command);
   const metadata::QueueDef& original = std::get<metadata::DeclareQueue>(*command).def;
-  if (env_.catalogue().has_flag(Feature::altered_queues) && needs_alteration(copy, original))
+  if (needs_alteration(copy, original))
     plan_.emplace_back(metadata::AlterQueue{copy.uid, copy.revision, original.type,
                                             original.arguments, *original.former});
   if (copy.paused != original.paused)

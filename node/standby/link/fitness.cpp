@@ -111,18 +111,17 @@ json::object fitness_report(const Comparison& comparison) {
                     compat_level_name(*level), compat_level_name(comparison.level)));
   if (!comparison.primary_level || comparison.primary.empty())
     unknown.emplace_back(
-        "the primary has not reported its compatibility level, plugins, listeners and room; it "
-        "may run an older version");
+        "the primary has not reported its compatibility level, plugins, listeners and room");
   if (!comparison.knows_lag)
     unknown.emplace_back(
         "the lag is unknown, because the primary or one of its queues does not answer");
   if (!comparison.knows_members)
     unknown.emplace_back(
-        "the primary has not reported its members, and may run an older version; run 'standby "
-        "follow' again when its hosts change");
+        "the primary has not reported its members; run 'standby follow' again when its hosts "
+        "change");
   if (comparison.own.empty()) unknown.emplace_back("this cluster's nodes have not answered yet");
   for (const std::string& name : texts_in(comparison.own, "silent"))
-    unknown.emplace_back(fmt::format("node {} does not answer, or runs an older version", name));
+    unknown.emplace_back(fmt::format("node {} does not answer", name));
   for (const std::string& name : texts_in(comparison.primary, "silent"))
     unknown.emplace_back(fmt::format("node {} of the primary has not been compared", name));
   if (!comparison.own.empty() && !comparison.primary.empty()) {

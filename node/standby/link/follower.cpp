@@ -84,7 +84,7 @@ void Follower::apply_definitions(Millis began, Millis took) {
              });
 }
 
-/// A primary of an earlier version answers with an error, which does not end the link.
+/// An error does not end the link.
 void Follower::fetch_profile() {
   profile_poll_.open = true;
   primary_.ask("profile", {}, [this, alive = std::weak_ptr(alive_)](const Result<Body>& profile) {

@@ -147,9 +147,6 @@ Commands take_level(const metadata::Catalogue& catalogue, metadata::CompatLevel 
   Commands commands =
       put_record_of_primary(catalogue, kLevelRecord, {{"level", compat_level_name(level)}});
   if (commands.empty() || catalogue.cluster().level == level) return commands;
-  // A member of an earlier release must never see the command. The fitness report shows the gap.
-  if (level == metadata::CompatLevel::v4_3 && highest_level(catalogue.cluster()) < level)
-    return commands;
   metadata::PutCluster put;
   put.def.choose_level(level);
   commands.emplace(commands.end() - 1, std::move(put));  // The record follows only if this works.

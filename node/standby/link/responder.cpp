@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/feature_list.h"
 #include "node/queues/stream/stream_follower.h"
 #include "node/standby/link/queue_puller.h"
 
@@ -59,29 +58,16 @@ void add_priority_schemes(const metadata::Catalogue& catalogue,
   }
 }
 
-bool has_greeted_with(const Hello& peer, Feature flag) {
-  return std::ranges::count(peer.flags, feature_name(flag)) != 0;
-}
-
-/// The feature flags that change the bytes of slices or definitions, and that the standby lacked at
-/// its greeting.
-std::vector<Feature> slice_flags_missing_on(const Hello& peer) {
-  std::vector<Feature> missing;
-  for (const Feature flag :
-       {Feature::copied_routes, Feature::rabbitmq_hashes, Feature::restore_marks})
-    if (!has_greeted_with(peer, flag)) missing.push_back(flag);
-  return missing;
-}
-
-/// Fails if this cluster has enabled one of the `missing` flags since the greeting.
-Result<void> check_slice_flags(const metadata::Catalogue& catalogue,
-                               const std::vector<Feature>& missing) {
-  for (const Feature flag : missing)
-    if (catalogue.has_flag(flag))
+/// A standby would misread what a flag changes if it has greeted without that flag. The error makes
+/// it connect again and compare the flags.
+Result<void> check_flags_of_standby(const metadata::Catalogue& catalogue,
+                                    const std::vector<std::string>& greeted) {
+  for (const std::string& flag : catalogue.cluster().flags)
+    if (std::ranges::count(greeted, flag) == 0)
       return make_error(
           Errc::unsupported,
           fmt::format("the primary has enabled the feature flag {}, which this cluster needs too",
-                      feature_name(flag)));
+                      flag));
   return {};
 }
 
@@ -155,17 +141,9 @@ void Responder::members(const Hello& peer, const Body& request, const Reply& rep
 void Responder::definitions(const Hello& peer, const Body& request, Reply reply) {
   KnownStandby standby{peer.id, peer.name, addresses_in(request.fields)};
   Commands record = standby == recorded_ ? Commands() : record_standby(env_.catalogue(), standby);
-  // A flag may have been enabled here after the greeting. A standby without it would misread slices
-  // or keep former arguments unnoticed. The error makes it connect again and compare the flags.
-  const bool can_alter = has_greeted_with(peer, Feature::altered_queues);
-  const auto send_page = [this, can_alter, missing = slice_flags_missing_on(peer),
-                          reply = std::move(reply)](Result<Body> page) {
-    if (const auto usable = check_slice_flags(env_.catalogue(), missing); !usable)
+  const auto send_page = [this, flags = peer.flags, reply = std::move(reply)](Result<Body> page) {
+    if (const auto usable = check_flags_of_standby(env_.catalogue(), flags); !usable)
       return reply(usable.error());
-    if (feed_.has_altered_queues() && !can_alter)
-      return reply(make_error(Errc::unsupported,
-                              "the primary has altered a queue, which needs the feature flag "
-                              "altered_queues on this cluster"));
     if (page) {
       page->fields["level"] = compat_level_name(env_.catalogue().cluster().level);
       page->fields["addresses"] = to_json_array(env_.own_addresses());
@@ -205,14 +183,13 @@ void Responder::read(const Hello& peer, const Body& request, Reply reply) {
     uids.push_back(number_in(item, "uid"));
     items.emplace_back(std::move(item));
   }
-  const bool takes_routes = has_greeted_with(peer, Feature::copied_routes);
-  Body call{{{"leader", true}, {"routes", takes_routes}, {"max_bytes", kReadBytes}}};
+  Body call{{{"leader", true}, {"routes", true}, {"max_bytes", kReadBytes}}};
   call.fields["queues"] = std::move(items);
   env_.call("read_contents", std::move(call),
-            [&env = env_, missing = slice_flags_missing_on(peer), uids = std::move(uids),
+            [&env = env_, flags = peer.flags, uids = std::move(uids),
              reply = std::move(reply)](Result<Body> slices) {
               // The check follows the read, because a flag may be enabled while the read waits.
-              if (const auto usable = check_slice_flags(env.catalogue(), missing); !usable)
+              if (const auto usable = check_flags_of_standby(env.catalogue(), flags); !usable)
                 return reply(usable.error());
               if (slices) {
                 slices->fields["offers_read_ahead"] = true;

@@ -23,7 +23,6 @@ void StandbyWatch::connect() {
   if (connection_) search_.reset();
 }
 
-/// A standby of an earlier version refuses `members`, but its greeting still shows its role.
 void StandbyWatch::announce_members() {
   awaits_answer_ = true;
   announce_at_ = env_.steady_ms() + kIntervalMs;

@@ -7,7 +7,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "node/message/contents_slice.h"
 #include "node/runtime/node.h"
 #include "node/standby/link/follow_request.h"
@@ -202,16 +201,6 @@ json::object StandbyService::status() {
 
 // ---- commands -----------------------------------------------------------------------------------
 
-Result<void> StandbyService::check_flags() {
-  for (const Feature flag : {Feature::standby, Feature::message_restore})
-    if (!run()->env.catalogue().has_flag(flag))
-      return make_error(Errc::unavailable,
-                        fmt::format("this needs the feature flag {0}; upgrade all nodes, and run "
-                                    "'rabbitmqctl enable_feature_flag {0}'",
-                                    feature_name(flag)));
-  return {};
-}
-
 /// Delays a good answer until every node has acted on the change, and adds their problems to it.
 StandbyService::Answer StandbyService::after_all_members(Answer answer) {
   NodeSite& env = run()->env;
@@ -233,7 +222,6 @@ StandbyService::Answer StandbyService::after_all_members(Answer answer) {
 }
 
 void StandbyService::credential(const json::object& args, Answer answer) {
-  if (auto enabled = check_flags(); !enabled) return answer(enabled.error());
   NodeSite& env = run()->env;
   SiteDef site = env.site();
   const bool revoke = standby::flag_in(args, "revoke");
@@ -261,7 +249,6 @@ void StandbyService::credential(const json::object& args, Answer answer) {
 }
 
 void StandbyService::follow(const json::object& args, Answer answer) {
-  if (auto enabled = check_flags(); !enabled) return answer(enabled.error());
   Run& now = *run();
   if (now.request) return answer(make_error(Errc::conflict, "another 'standby follow' is running"));
   now.request = std::make_unique<standby::FollowRequest>(

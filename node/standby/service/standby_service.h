@@ -48,7 +48,6 @@ class StandbyService {
   bool inquire();
   void share();
   void log_role();
-  Result<void> check_flags();
   Answer after_all_members(Answer answer);
 
   Node& node_;

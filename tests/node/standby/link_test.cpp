@@ -361,27 +361,11 @@ TEST(StandbyLink, AStandbyTakesEachNewLevelOfItsPrimaryAndReportsALevelOfItsOwn)
   };
   EXPECT_EQ(choose(sites.a, CompatLevel::v4_2), CompatLevel::v4_2);
   EXPECT_EQ(sites.b.driver->fitness().at("fit"), true);
+  EXPECT_EQ(choose(sites.a, CompatLevel::v4_3), CompatLevel::v4_3);
   EXPECT_EQ(choose(sites.a, CompatLevel::v3_10), CompatLevel::v3_10);
   EXPECT_EQ(choose(sites.b, CompatLevel::v4_2), CompatLevel::v4_2);
   EXPECT_THAT(texts_in(sites.b.driver->fitness(), "problems"),
               testing::ElementsAre(testing::HasSubstr("set_compat_level 3.10")));
-}
-
-TEST(StandbyLink, AStandbyWithoutTheFlagOfLevel43ReportsThatLevelInsteadOfTakingIt) {
-  Sites sites(1);
-  const metadata::PutCluster flag{{"", "", {"compat_level_4_3"}}};
-  metadata::PutCluster level;
-  level.def.choose_level(metadata::CompatLevel::v4_3);
-  sites.a.must(flag);
-  sites.a.must(level);
-  sites.run(1500);
-  EXPECT_EQ(sites.b.catalogue().cluster().level, metadata::CompatLevel::v3_10);
-  EXPECT_THAT(texts_in(sites.b.driver->fitness(), "problems"),
-              testing::ElementsAre(testing::HasSubstr("set_compat_level 4.3")));
-  sites.b.must(flag);
-  sites.b.must(level);
-  sites.run(1500);
-  EXPECT_EQ(sites.b.driver->fitness().at("fit"), true);
 }
 
 TEST(StandbyLink, ANewLeaderOfAStandbyKnowsThePluginsOfALostPrimary) {
@@ -436,7 +420,7 @@ TEST(StandbyLink, APromotionAsksAllHostsAtOnce) {
 
 TEST(StandbyLink, APromotionIsRefusedWhileAPrimaryRunsThatCannotBeCopied) {
   Sites sites(1);
-  sites.a.must(metadata::PutCluster{{"", "", {"compat_level_4_3"}}});
+  sites.a.must(metadata::PutCluster{{"", "", {"newer"}}});
   sites.a.cut();
   EXPECT_THAT(sites.promote_b(), testing::HasSubstr("still answers"));
   metadata::SiteDef rotated = sites.a.site();
@@ -552,8 +536,6 @@ void alter_input_queue(ModelSite& site) {
 
 TEST_P(StandbyLinkSeeds, TheCopyOfAnAlteredQueueIsAlteredInPlace) {
   Sites sites(GetParam());
-  for (ModelSite* site : {&sites.b, &sites.a})
-    site->must(metadata::PutCluster{{"", "", {"altered_queues"}}});
   const metadata::QueueUid copy = sites.b.catalogue().find_queue("/", "in")->uid;
   sites.a.fault_percent = sites.b.fault_percent = 3;
   sites.run(4000, [&] {
@@ -574,8 +556,6 @@ TEST_P(StandbyLinkSeeds, TheCopyOfAnAlteredQueueIsAlteredInPlace) {
 
 TEST_P(StandbyLinkSeeds, NoMessageOvertakesTheAlterationThatDecidesItsPriority) {
   Sites sites(GetParam());
-  for (ModelSite* site : {&sites.b, &sites.a})
-    site->must(metadata::PutCluster{{"", "", {"altered_queues"}}});
   const auto type_on = [](const ModelSite& site) {
     return site.catalogue().find_queue("/", "in")->type;
   };
@@ -591,32 +571,17 @@ TEST_P(StandbyLinkSeeds, NoMessageOvertakesTheAlterationThatDecidesItsPriority) 
   }
 }
 
-TEST(StandbyLink, AConnectedStandbyReportsThatItLacksTheFlagForAnAlteration) {
+TEST(StandbyLink, AConnectedStandbyGetsNoMessagesWhileItLacksAFlagOfItsPrimary) {
   Sites sites(1);
-  const metadata::PutCluster flag{{"", "", {"altered_queues"}}};
+  const metadata::PutCluster flag{{"", "", {"newer"}}};
   sites.a.must(flag);
-  alter_input_queue(sites.a);
+  sites.a.queue("in").publish("in the new format");
   sites.run(1500);
-  EXPECT_THAT(text_in(sites.b.driver->progress(), "error"),
-              testing::HasSubstr("flag altered_queues"));
+  EXPECT_THAT(text_in(sites.b.driver->progress(), "error"), testing::HasSubstr("flag newer"));
+  EXPECT_TRUE(sites.b.queue("in").messages.empty());
   sites.b.must(flag);
   sites.run(15'000);
   expect_equal_sites(sites);
-}
-
-TEST(StandbyLink, AConnectedStandbyGetsNoMessagesWhileItLacksAFlagThatChangesSlices) {
-  for (const std::string name : {"copied_routes", "rabbitmq_hashes", "restore_marks"}) {
-    Sites sites(1);
-    const metadata::PutCluster flag{{"", "", {name}}};
-    sites.a.must(flag);
-    sites.a.queue("in").publish("in the new format");
-    sites.run(1500);
-    EXPECT_THAT(text_in(sites.b.driver->progress(), "error"), testing::HasSubstr("flag " + name));
-    EXPECT_TRUE(sites.b.queue("in").messages.empty()) << name;
-    sites.b.must(flag);
-    sites.run(15'000);
-    expect_equal_sites(sites);
-  }
 }
 
 TEST(StandbyLink, AStandbyNeedsTheFeatureFlagsOfItsPrimary) {

@@ -69,7 +69,8 @@ class ModelSite final : public SiteEnv {
  public:
   ModelSite(Timeline& time, const std::string& name) : time_(time), name_(name) {
     hosts.push_back(name);
-    must(metadata::PutCluster{{std::string(16, name.front()), name, {"compat_level", "standby"}}});
+    must(metadata::PutCluster{
+        {std::string(16, name.front()), name, {"compat_level", "compat_level_4_3"}}});
     metadata::PutVhost vhost;
     vhost.def.name = "/";
     must(vhost);
