@@ -32,50 +32,7 @@ constexpr auto kWireNames = std::to_array<std::pair<Cause, std::string_view>>({
     {Cause::load_refused_by_alarm, "load_refused_by_alarm"},
 });
 
-/// The words by which releases before 0.7.0 send and recognise a cause. The errors must keep them.
-struct EarlierForm {
-  enum class Place { start, end, anywhere };
-
-  Cause cause;
-  std::optional<Errc> code;  ///< empty if the cause comes with several codes
-  Place place;
-  std::string_view words;
-
-  bool matches(Errc received, std::string_view text) const {
-    if (code && *code != received) return false;
-    if (place == Place::start) return text.starts_with(words);
-    return place == Place::end ? text.ends_with(words) : text.find(words) != std::string_view::npos;
-  }
-};
-
 constexpr std::string_view kUnreachableTarget = "target_unreachable: ";
-
-constexpr auto kEarlierForms = [] {
-  using enum Cause;
-  using enum EarlierForm::Place;
-  return std::to_array<EarlierForm>({
-      {app_not_running, {}, start, "app_not_running:"},
-      {app_not_running, Errc::permission_denied, end, "its application is stopped or starting"},
-      {app_running, {}, start, "app_running:"},
-      {node_not_offline, {}, start, "online_node_offline_flag"},
-      {join_to_itself, {}, start, "cannot_cluster_node_with_itself"},
-      {join_target_unreachable, {}, start, kUnreachableTarget},
-      {put_back_in_time, Errc::conflict, start, "put back in time"},
-      {backend_pending, Errc::unavailable, start, "the authorisation backend has not answered yet"},
-      {no_such_user, Errc::not_found, start, "User "},
-      {no_such_vhost, Errc::not_found, start, "Virtual host "},
-      {validation_failed, Errc::invalid_argument, start, "Validation failed"},
-      {in_use, Errc::conflict, end, " in use"},
-      {not_empty, Errc::conflict, end, " not empty"},
-      {load_refused_by_alarm, Errc::unavailable, anywhere, "no messages are added"},
-  });
-}();
-
-Cause cause_from_earlier_release(Errc code, std::string_view text) {
-  for (const EarlierForm& form : kEarlierForms)
-    if (form.matches(code, text)) return form.cause;
-  return Cause::unspecified;
-}
 
 Cause cause_named(std::string_view wanted) {
   for (const auto& [cause, name] : kWireNames)
@@ -92,8 +49,7 @@ std::string wire_name(Cause cause) {
 }
 
 Error received_error(Errc code, std::string text, std::string_view cause) {
-  const Cause found = cause.empty() ? cause_from_earlier_release(code, text) : cause_named(cause);
-  return make_error(code, std::move(text), found);
+  return make_error(code, std::move(text), cause_named(cause));
 }
 
 Error to_error(const UnreachableTarget& target) {

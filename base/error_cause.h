@@ -49,8 +49,7 @@ enum class Cause : int {
 /// The value of the field that carries a cause to another process. It is never empty. A cause that
 /// concerns only this process, such as port_closed, is sent as unspecified.
 std::string wire_name(Cause cause);
-/// Rebuilds the error of another process. An unknown `cause` is unspecified. An empty one comes
-/// from a release before 0.7.0, and only then is the cause derived from the text.
+/// Rebuilds the error of another process. An unknown or empty `cause` is unspecified.
 Error received_error(Errc code, std::string text, std::string_view cause);
 
 /// The node that `join_cluster` could not reach, and the reason.

@@ -146,17 +146,14 @@ void Balancer::plan(const std::shared_ptr<Job>& job, SurveyResult result) {
     peers_[id].plan_requests = report.plan_requests;
     peers_[id].activity = report.activity;
   }
-  is_idle_ = result.failures.empty();
+  is_idle_ = result.silent.empty();
   const Controls& controls = job->situation.controls;
   for (const auto& [id, node] : job->situation.conditions.nodes) {
     const metadata::MemberDef* member = links_.catalogue().find_member(id);
     if (member == nullptr) continue;
-    bool is_silent = false;
-    if (const auto failure = result.failures.find(id); failure != result.failures.end()) {
-      is_silent = failure->second != Errc::unsupported;
-      // A missing copy must not wait for the end of an upgrade.
-      if (!is_silent) discs_.note_report(id, {});
-      job->obstacle = member->name + (is_silent ? " does not report" : " runs an earlier release");
+    const bool is_silent = result.silent.contains(id);
+    if (is_silent) {
+      job->obstacle = member->name + " does not report";
       job->scope.up_to = MoveReason::zones;
     }
     job->survey.nodes.push_back({id, std::string(metadata::zone_of(*member)), member->tags,
@@ -335,7 +332,7 @@ Status Balancer::status(std::size_t most_moves) const {
     if (node.figures.remaining.waiting != 0 && status.summary.moves_left == 0 && !last_->has_moves)
       status.obstacle = fmt::format(
           "queues on {} have an absent or incomplete copy, or transient messages that cannot be "
-          "copied during a disc alarm or without the feature flag logged_backlogs",
+          "copied during a disc alarm",
           member_name(links_.catalogue(), node.figures.id));
   status.holds = controls.holds;
   status.totals = schedule_.totals();

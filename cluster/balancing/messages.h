@@ -62,7 +62,7 @@ struct Report {
 };
 
 /// Calls a member, which may be this node. The answer comes once, in a later turn, unless the
-/// balancer has ended. Errors: unsupported, if the member runs an earlier release; others.
+/// balancer has ended.
 using AskMember =
     std::function<void(MemberId, const Request&, std::function<void(Result<Report>)>)>;
 

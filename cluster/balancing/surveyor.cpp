@@ -27,7 +27,7 @@ void ask_for_page(const std::shared_ptr<RunningSurvey>& survey, MemberId member,
       result.reports.try_emplace(member, *page);
       if (page->next_page > after) return ask_for_page(survey, member, page->next_page);
     } else {
-      result.failures[member] = page.error().code;
+      result.silent.insert(member);
     }
     if (--survey->members_left == 0) survey->done(std::move(result));
   });

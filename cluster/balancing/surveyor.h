@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "base/memory/memory_account.h"
@@ -16,7 +17,7 @@ struct SurveyResult {
   std::deque<placement::QueueFacts> queues;
   /// The first page of each member that has answered, without its queues.
   std::map<MemberId, Report> reports;
-  std::map<MemberId, Errc> failures;
+  std::set<MemberId> silent;
   MemoryCharge charge;  ///< also covers the planner's model of these queues
 };
 

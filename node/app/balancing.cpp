@@ -92,8 +92,8 @@ balancing::Report Balancing::answer(const balancing::Request& request) {
   return agent_.answer(request);
 }
 
-/// If the metadata has a leader that sends no advice, it runs an earlier release or cannot call
-/// this node. A missing copy must not wait for that leader's plan.
+/// If the metadata has a leader that sends no advice, it cannot call this node. A missing copy must
+/// not wait for that leader's plan.
 void Balancing::expire_advice() {
   constexpr int kPatienceTicks = 30;
   auto& nodes = links_.parts.placement.advice().nodes;

@@ -18,9 +18,6 @@ struct SliceLoad {
   bool mirror{true};    ///< otherwise the messages are appended, even to a transient queue
 };
 
-/// Releases before 0.7.0 recognise Cause::load_refused_by_alarm by this text.
-inline constexpr std::string_view kAlarmRefusal = "no messages are added";
-
 struct Loaded {
   std::uint64_t next{0};      ///< the first position of the source that the queue lacks
   std::uint64_t messages{0};  ///< in the queue

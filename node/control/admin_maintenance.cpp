@@ -133,10 +133,9 @@ void stop_intent(AdminCall& call) {
   call.sink->done(json::object{{"leaves", leaves}});
 }
 
-/// An earlier release does not know the question, and counts as staying.
 membership::StopIntent stop_intent_in(const transport::NodeAnswer& one) {
   using enum membership::StopIntent;
-  if (!one.answer) return one.answer.error().code == Errc::unsupported ? stays : silent;
+  if (!one.answer) return silent;
   const json::object* said = one.answer->result.if_object();
   return said != nullptr && transport::flag_arg(*said, "leaves") ? leaves : stays;
 }

@@ -59,7 +59,7 @@ class ClusterListing final : public transport::CallSink,
   }
 
   void part_ended() {
-    if (--open_parts_ > 0 || closed() || !call_.goes_on() || ask_older_releases()) return;
+    if (--open_parts_ > 0 || closed() || !call_.goes_on()) return;
     count_answers();
     for (const auto& one : answers_)
       if (!one.answer) silent_.emplace_back(one.node_name);
@@ -85,22 +85,6 @@ class ClusterListing final : public transport::CallSink,
     recent = std::max(bytes, recent / 4 * 3);
   }
 
-  /// Returns true when members that do not know the method are being asked in another way.
-  bool ask_older_releases() {
-    if (std::exchange(asked_older_, true)) return false;
-    auto question = merger_->question_for_older_release();
-    if (!question) return false;
-    const auto is_older = [](const transport::NodeAnswer& one) {
-      return !one.answer && one.answer.error().code == Errc::unsupported;
-    };
-    for (const auto& one : answers_)
-      if (is_older(one)) question->members.push_back(one.node_name);
-    if (question->members.empty()) return false;
-    std::erase_if(answers_, is_older);
-    ask(*question);
-    return true;
-  }
-
   bool step() {
     if (answers_.empty()) return merger_->finish();
     auto& one = answers_.front();
@@ -121,7 +105,6 @@ class ClusterListing final : public transport::CallSink,
   const std::string method_;
   const std::unique_ptr<RowMerger> merger_;
   int open_parts_{1};  ///< this node's own rows, and each question that has no answer yet
-  bool asked_older_{false};
   std::deque<transport::NodeAnswer> answers_;
   std::size_t next_row_{0};  ///< in the first of `answers_`
   json::array silent_;

@@ -5,7 +5,6 @@
 
 #include <boost/json.hpp>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,8 +35,6 @@ class RowMerger {
   virtual std::vector<MemberQuestion> questions(MemberQuestion to_all) {
     return {std::move(to_all)};
   }
-  /// The call for a member whose release does not know the method; it names no members.
-  virtual std::optional<MemberQuestion> question_for_older_release() const { return std::nullopt; }
   /// Takes a row of any member, this node included. Returns false when the caller wants no more.
   virtual bool add(const boost::json::object& row) { return call_.sink->row(row); }
   /// Shows a few rows in place of a member that gave no answer. Returns true while there are more.

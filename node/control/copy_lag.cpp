@@ -299,10 +299,7 @@ struct Asking {
   void take(const transport::NodeAnswer& one) {
     const json::object* said = one.answer ? one.answer->result.if_object() : nullptr;
     if (said != nullptr) return lag.add(Lag::from_json(*said));
-    if (one.answer || one.answer.error().code != Errc::unsupported)
-      silent = one.node_name;
-    else
-      ++lag.led;  // it may be the leader
+    silent = one.node_name;
   }
 
   void arrived() {

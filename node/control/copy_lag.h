@@ -26,7 +26,7 @@ inline constexpr std::size_t kNamedQueuesMax = 100;
 void name_failing_queue(const AdminCall& call, const metadata::QueueDef& def);
 
 /// Asks the leaders about this node. `done` is not called when the caller has gone or the call has
-/// failed. A leader of the first release cannot answer, so its copies count as up to date.
+/// failed.
 void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done);
 
 /// Reports why the metadata or some queue would lose its majority, even briefly, without this node.

@@ -166,10 +166,6 @@ class QueueRankMerger final : public RowMerger {
  public:
   using RowMerger::RowMerger;
 
-  std::optional<MemberQuestion> question_for_older_release() const override {
-    return MemberQuestion{{}, "list_queues", {{"all_vhosts", true}, {"local_only", true}}};
-  }
-
   bool stand_in(const metadata::MemberDef& member, const Error&) override {
     return of_silent_.some(member, [&](const metadata::QueueDef& def) {
       if (filter_.wants(def.name))

@@ -15,8 +15,7 @@ std::uint64_t serving_member(const broker::Broker& broker, const metadata::Queue
 std::unique_ptr<RowMerger> concatenate_rows(const AdminCall& call);
 /// Shows each queue once. A queue for which no member answers is shown as down.
 std::unique_ptr<RowMerger> merge_queue_rows(const AdminCall& call);
-/// Shows the queues of a silent member with a null key. A member of the first release gives whole
-/// rows of list_queues, which have no `key`.
+/// Shows the queues of a silent member with a null key.
 std::unique_ptr<RowMerger> merge_queue_ranks(const AdminCall& call);
 /// Asks only the queue's member when the call names one queue.
 std::unique_ptr<RowMerger> merge_consumer_rows(const AdminCall& call);

@@ -70,22 +70,4 @@ SettingValues shared_settings(const config::Config& from, const std::string& sal
   return all;
 }
 
-SettingValues listed_shared_settings(const SettingValues& listing, const std::string& salt) {
-  SettingValues all;
-  for (const config::OptionSpec* spec : shared_options()) {
-    if (spec->secret) continue;
-    const std::string_view key = spec->key;
-    const std::string prefix(key.substr(0, key.find('$')));
-    SettingValues values;
-    for (auto at = listing.lower_bound(prefix);
-         at != listing.end() && at->first.starts_with(prefix); ++at) {
-      if (spec->wildcard() ? config::find_option(at->first) != spec : at->first != key) continue;
-      const auto value = config::parse_option(*spec, at->second);
-      values[at->first] = value && !at->second.empty() ? canonical_text(*value) : at->second;
-    }
-    if (spec->wildcard() || !values.empty()) all[spec->key] = comparable_text(*spec, values, salt);
-  }
-  return all;
-}
-
 }  // namespace warren::server

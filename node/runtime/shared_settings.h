@@ -17,8 +17,4 @@ bool is_compared_by_digest(const config::OptionSpec& spec);
 /// value, such as its unit, does not affect the result. `salt` is the key of the digests.
 SettingValues shared_settings(const config::Config& from, const std::string& salt);
 
-/// Does the same for the answer to the control method `environment`, which every release has. The
-/// result lacks the settings that the listing hides or does not know.
-SettingValues listed_shared_settings(const SettingValues& listing, const std::string& salt);
-
 }  // namespace warren::server

@@ -129,7 +129,7 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
   }
 
  private:
-  static constexpr Millis kTickMs = 2'000, kMeasureMs = 10'000, kAskMs = 20'000, kListMs = 300'000;
+  static constexpr Millis kTickMs = 2'000, kMeasureMs = 10'000, kAskMs = 20'000;
 
   const std::string& self() const { return node_.settings().node_name; }
 
@@ -194,36 +194,17 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
       report.started_ms = brief->started_ms;
       if (now < report.ask_at) continue;
       report.ask_at = now + kAskMs;
-      ask(member.name, "node_warnings", &Checks::take_report);
+      ask_for_report(member.name);
     }
   }
 
-  using Take = void (Checks::*)(const std::string&, const Result<json::value>&);
-  void ask(const std::string& member, const char* method, Take take) {
-    node_.cluster().ask(member, method, {}, kAskMs / 2,
-                        [weak = weak_from_this(), member, take](const Result<json::value>& answer) {
+  void ask_for_report(const std::string& member) {
+    node_.cluster().ask(member, "node_warnings", {}, kAskMs / 2,
+                        [weak = weak_from_this(), member](const Result<json::value>& answer) {
                           const auto watch = weak.lock();
-                          if (watch && watch->members_.contains(member))
-                            std::invoke(take, *watch, member, answer);
+                          if (answer && watch && watch->members_.contains(member))
+                            watch->members_[member].read(member, *answer);
                         });
-  }
-
-  /// A release before 0.6.0 has no warnings, but it lists all its settings.
-  void take_report(const std::string& member, const Result<json::value>& answer) {
-    if (answer) return members_[member].read(member, *answer);
-    if (answer.error().code == Errc::unsupported) ask(member, "environment", &Checks::take_listing);
-  }
-
-  void take_listing(const std::string& member, const Result<json::value>& answer) {
-    const json::value* rows = answer ? said_in(&*answer, "settings") : nullptr;
-    if (rows == nullptr || !rows->is_array()) return;
-    SettingValues listing;
-    for (const json::value& one : rows->get_array())
-      if (const json::object* row = one.if_object())
-        listing[transport::text_arg(*row, "key", "")] = transport::text_arg(*row, "value", "");
-    MemberReport& report = members_[member];
-    report.settings = listed_shared_settings(listing, node_.local_state().cluster_id);
-    report.ask_at = node_.loop().steady_ms() + kListMs;
   }
 
   /// A setting that a member's release does not know is not compared.

@@ -90,8 +90,7 @@ class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
 
   void take(const transport::NodeAnswer& one) {
     if (!one.answer) {
-      // A member of an earlier release lacks the method, but answers other questions.
-      if (one.answer.error().code != Errc::unsupported) survey_.silent.push_back(one.node_name);
+      survey_.silent.push_back(one.node_name);
       return;
     }
     for (const json::object& row : one.answer->rows) {

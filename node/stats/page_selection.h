@@ -1,7 +1,6 @@
 #pragma once
 // Lets a node choose the connections, channels or consumers that can be on a page before it builds
-// their rows. A member of an older release ignores the request and sends all rows, so the asking
-// node still filters and sorts what it gets. Pure.
+// their rows. The asking node filters and sorts the rows of all members again. Pure.
 
 #include <boost/json.hpp>
 #include <cstddef>

@@ -146,10 +146,8 @@ void TotalsPoll::ask(const RoundRef& round) {
 void TotalsPoll::add_up(const RoundRef& round) {
   if (under_way_.lock() != round) return;
   std::set<std::string> answering{node_.settings().node_name};
-  mixed_ = false;
   for (const auto& one : round->answers) {
     if (!one.answer || !one.answer->result.is_object()) {
-      mixed_ = mixed_ || (!one.answer && one.answer.error().code == Errc::unsupported);
       round->reports.absent.push_back(one.node_name);
       continue;
     }

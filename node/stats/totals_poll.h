@@ -28,8 +28,7 @@ class TotalsPoll : public std::enable_shared_from_this<TotalsPoll> {
   /// Discards the history.
   void forget();
 
-  /// Null while a member of an earlier release does not report its totals.
-  const ClusterTotals* totals() const { return mixed_ ? nullptr : &totals_; }
+  const ClusterTotals& totals() const { return totals_; }
   const SampledTimes& times() const { return times_; }
   std::size_t memory_bytes() const { return totals_.memory_bytes(); }
 
@@ -56,7 +55,6 @@ class TotalsPoll : public std::enable_shared_from_this<TotalsPoll> {
   Millis sampled_wall_ms_{0};
   metadata::QueueUid next_uid_{0};         ///< the catalogue's next uid at the previous poll
   std::set<std::string> was_unavailable_;  ///< vhosts with an unavailable queue at that poll
-  bool mixed_{false};
 };
 
 }  // namespace warren::server

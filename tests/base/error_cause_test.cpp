@@ -2,42 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include <vector>
-
 namespace warren {
 namespace {
-
-TEST(ErrorCauseTest, TheErrorsOfReleasedNodesGetTheirCauses) {
-  const std::vector<Error> sent{
-      {Errc::unavailable, "app_not_running: the broker is stopped", Cause::app_not_running},
-      {Errc::conflict, "app_running: stop the broker on this node first", Cause::app_running},
-      {Errc::conflict, "online_node_offline_flag: You set", Cause::node_not_offline},
-      {Errc::conflict, "cannot_cluster_node_with_itself: rabbit@a", Cause::join_to_itself},
-      {Errc::timeout, "target_unreachable: rabbit@a: no answer", Cause::join_target_unreachable},
-      {Errc::conflict, "put back in time: the process of rabbit@a", Cause::put_back_in_time},
-      {Errc::unavailable, "the authorisation backend has not answered yet", Cause::backend_pending},
-      {Errc::not_found, "User \"u\" does not exist", Cause::no_such_user},
-      {Errc::not_found, "Virtual host 'v' does not exist", Cause::no_such_vhost},
-      {Errc::invalid_argument, "Validation failed\n\nno source", Cause::validation_failed},
-      {Errc::conflict, "queue 'q' in vhost '/' is in use", Cause::in_use},
-      {Errc::conflict, "queue 'q' in vhost '/' is not empty", Cause::not_empty},
-      {Errc::unavailable, "queue 'q' in vhost '/': no messages are added while a node is full",
-       Cause::load_refused_by_alarm}};
-  for (const Error& error : sent) {
-    const Error received = received_error(error.code, error.text, "");
-    EXPECT_EQ(received.cause, error.cause) << error.text;
-    EXPECT_EQ(received.code, error.code);
-    EXPECT_EQ(received.text, error.text);
-  }
-}
-
-TEST(ErrorCauseTest, TheSameWordsWithAnotherCodeOrInANameAreNoCause) {
-  EXPECT_EQ(received_error(Errc::already_exists, "User \"u\" exists", "").cause,
-            Cause::unspecified);
-  EXPECT_EQ(received_error(Errc::not_found, "no queue 'User x'", "").cause, Cause::unspecified);
-  EXPECT_EQ(received_error(Errc::conflict, "queue 'x in use' differs", "").cause,
-            Cause::unspecified);
-}
 
 TEST(ErrorCauseTest, ACauseTravelsWithAnyTextUnlessItConcernsOnlyTheSender) {
   for (int number = 0; number <= static_cast<int>(Cause::being_read); ++number) {
@@ -50,8 +16,9 @@ TEST(ErrorCauseTest, ACauseTravelsWithAnyTextUnlessItConcernsOnlyTheSender) {
   }
 }
 
-TEST(ErrorCauseTest, ACauseOfALaterReleaseIsUnspecified) {
+TEST(ErrorCauseTest, AnUnknownOrMissingCauseIsUnspecified) {
   EXPECT_EQ(received_error(Errc::conflict, "queue in use", "later").cause, Cause::unspecified);
+  EXPECT_EQ(received_error(Errc::conflict, "queue in use", "").cause, Cause::unspecified);
 }
 
 TEST(ErrorCauseTest, AnUnreachableTargetWithAnotherTextKeepsThatText) {

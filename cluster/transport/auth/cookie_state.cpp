@@ -80,14 +80,6 @@ std::string objection_of(std::string_view step, const CookieState& own,
                             *member);
 }
 
-/// The message reads "staged: A is used, B is ...", "committed: A is used, B is ..." or "not
-/// rotating: A is ...".
-std::string fingerprint_after(std::string_view words, const std::string& message) {
-  constexpr std::size_t kDigits = 8;
-  const std::size_t at = message.find(words);
-  return at == std::string::npos ? std::string() : message.substr(at + words.size(), kDigits);
-}
-
 }  // namespace
 
 boost::json::object cookie_answer(const CookieState& state, const std::string& message) {
@@ -101,20 +93,17 @@ boost::json::object cookie_answer(const CookieState& state, const std::string& m
 }
 
 Result<CookieState> read_cookie_answer(const boost::json::value& answer) {
-  const auto text = [&answer](const char* key, const std::string& otherwise) {
+  const auto text = [&answer](const char* key) {
     const auto* found = answer.is_object() ? answer.get_object().if_contains(key) : nullptr;
-    return found != nullptr && found->is_string() ? std::string(found->get_string()) : otherwise;
+    return found != nullptr && found->is_string() ? std::string(found->get_string()) : "";
   };
-  const std::string message = text("message", {});
-  const std::string phase = text("phase", message.substr(0, message.find(':')));
   CookieState state;
-  if (phase == "staged") state.phase = CookiePhase::staged;
-  if (phase == "committed") state.phase = CookiePhase::committed;
-  state.used = text("used", fingerprint_after(": ", message));
-  state.also_accepted = text("also_accepted", fingerprint_after(" is used, ", message));
-  state.used_after_restart = text("used_after_restart", state.used);
-  state.also_after_restart =
-      text("also_after_restart", phase == "staged" ? state.also_accepted : "");
+  if (text("phase") == "staged") state.phase = CookiePhase::staged;
+  if (text("phase") == "committed") state.phase = CookiePhase::committed;
+  state.used = text("used");
+  state.also_accepted = text("also_accepted");
+  state.used_after_restart = text("used_after_restart");
+  state.also_after_restart = text("also_after_restart");
   if (state.used.empty()) return make_error(Errc::corruption, "its answer names no cookie");
   return state;
 }

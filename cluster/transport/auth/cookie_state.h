@@ -32,8 +32,7 @@ struct MemberCookies {
 
 /// The answer of the call `rotate_cookie`.
 boost::json::object cookie_answer(const CookieState& state, const std::string& message);
-/// Also reads the answers of releases before 0.5.0, which have only the message. Errors:
-/// corruption.
+/// Errors: corruption.
 Result<CookieState> read_cookie_answer(const boost::json::value& answer);
 
 /// The reasons not to take `step` ("stage", "commit" or "retire"), one for each member concerned.

@@ -2,12 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <functional>
-#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "cluster/metadata/walk.h"
 #include "node/app/balancing.h"
@@ -36,11 +33,6 @@ void report_to_balancer(AdminCall& call) {
       balancing::to_json(app->balancing().answer(balancing::request_from_json(call.args))));
 }
 
-void refuse_until_upgraded(const AdminCall& call, const std::string& node) {
-  call.sink->fail(Errc::unavailable,
-                  fmt::format("node {} runs an earlier release; upgrade all nodes first", node));
-}
-
 // ---- the status ----
 
 void show_own_balancer(const AdminCall& call) {
@@ -65,8 +57,6 @@ void balancing_status(AdminCall& call) {
   ask_metadata_leader(call, leader->name, "balancing_status", call.within(kStatusPatienceMs),
                       [call, name = leader->name](const Result<transport::CallAnswer>& answer) {
                         if (answer) return call.sink->done(answer->result);
-                        if (answer.error().code == Errc::unsupported)
-                          return refuse_until_upgraded(call, name);
                         call.sink->fail(
                             Errc::unavailable,
                             fmt::format("node {}, which plans the moves, gave no status ({})", name,
@@ -76,23 +66,6 @@ void balancing_status(AdminCall& call) {
 
 // ---- the controls ----
 
-/// Asks each member for an empty page of a survey. A silent member does not count, because an
-/// operator needs the controls during an outage too.
-void when_members_obey_controls(const AdminCall& call, std::function<void()> then) {
-  const std::vector<std::string> others = call.node.cluster().other_names();
-  if (others.empty() || call.flag("forwarded")) return then();
-  const balancing::Request probe{.queues_after = std::numeric_limits<balancing::QueueId>::max()};
-  call.node.cluster().ask_members(
-      others, balancing::kReportMethod, balancing::to_json(probe),
-      call.within(call.node.settings().cluster.status_timeout_ms),
-      [call, then = std::move(then)](const std::vector<transport::NodeAnswer>& answers) {
-        for (const transport::NodeAnswer& one : answers)
-          if (!one.answer && one.answer.error().code == Errc::unsupported)
-            return refuse_until_upgraded(call, one.node_name);
-        if (call.goes_on()) then();
-      });
-}
-
 balancing::Balancer::Completion answer_to_control(const AdminCall& call) {
   return [sink = call.sink](const Result<void>& result) {
     result ? sink->done(json::object{}) : sink->fail(result.error());
@@ -100,8 +73,7 @@ balancing::Balancer::Completion answer_to_control(const AdminCall& call) {
 }
 
 void store_control(const AdminCall& call, const metadata::Command& command) {
-  when_members_obey_controls(
-      call, [call, command] { call.broker().apply(command, answer_to_control(call)); });
+  call.broker().apply(command, answer_to_control(call));
 }
 
 void pause_balancing(AdminCall& call) { store_control(call, balancing::record_pause(true)); }
@@ -167,8 +139,7 @@ void change_emptying_as_leader(const AdminCall& call) {
 }
 
 void empty_node(AdminCall& call) {
-  when_members_obey_controls(
-      call, [call] { run_on_metadata_leader(call, "empty_node", change_emptying_as_leader); });
+  run_on_metadata_leader(call, "empty_node", change_emptying_as_leader);
 }
 
 }  // namespace

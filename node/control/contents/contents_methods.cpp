@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "base/error_cause.h"
-#include "base/feature_list.h"
 #include "base/text.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/last_backup.h"
@@ -146,7 +145,7 @@ class LoadContents final : public ContentsCall {
     const metadata::Catalogue& catalogue = call_.broker().catalogue();
     const std::string key = transport::text_arg(item.args, "restore");
     if (key.empty() || item.input.empty()) return broker::RestoreMark{0};
-    if (!catalogue.has_flag(Feature::restore_marks) || !broker::unfinished_restore(catalogue, key))
+    if (!broker::unfinished_restore(catalogue, key))
       return make_error(Errc::unavailable, "its node has no record of the restore");
     return broker::restore_mark_of(key);
   }
@@ -209,7 +208,7 @@ class LoadContents final : public ContentsCall {
     auto stepped = load.job->step(alarms.list().empty());
     if (!stepped && stepped.error().code == Errc::exhausted)
       return make_error(Errc::unavailable,
-                        fmt::format("{} while a node is {}", cluster_access::kAlarmRefusal,
+                        fmt::format("no messages are added while a node is {}",
                                     alarms.any() ? alarms.reason() : "short of disc or memory"),
                         Cause::load_refused_by_alarm);
     if (!stepped || *stepped != ContentsStep::done) return stepped;
@@ -278,10 +277,6 @@ void add_contents_methods(AdminTable& table) {
   // A restore is audited once, when it begins, and not for each of its thousands of calls.
   table["load_contents"] =
       reading(Needs::app, [uploads = std::make_shared<SliceUploads>()](AdminCall& call) {
-        if (!call.broker().catalogue().has_flag(Feature::message_restore))
-          return call.sink->fail(Errc::unsupported,
-                                 fmt::format("loading messages needs the feature flag {}",
-                                             feature_name(Feature::message_restore)));
         std::make_shared<LoadContents>(std::move(call), uploads)->start();
       });
 }

@@ -50,11 +50,7 @@ class FederationMerger final : public RowMerger {
 
   bool stand_in(const metadata::MemberDef& member, const Error& why) override {
     silent_[member.id] =
-        why.code == Errc::unsupported
-            ? fmt::format("node {} should run the link, but its release has no federation",
-                          member.name)
-            : fmt::format("node {} should run the link, but does not answer: {}", member.name,
-                          why.text);
+        fmt::format("node {} should run the link, but does not answer: {}", member.name, why.text);
     return false;
   }
 

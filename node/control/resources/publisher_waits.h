@@ -15,7 +15,7 @@ namespace warren::server {
 void add_wait_columns(const broker::Client& client, boost::json::object& row);
 
 /// Asks all nodes for the waiting publishers of the call's virtual host, and then calls `then`,
-/// unless the call has ended. A node that is silent, or of an earlier release, is left out.
+/// unless the call has ended. A node that is silent is left out.
 void gather_waits(const AdminCall& call,
                   std::function<void(const AdminCall&, std::vector<WaitFacts>)> then);
 

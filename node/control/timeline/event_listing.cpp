@@ -1,16 +1,11 @@
 #include "node/control/timeline/event_listing.h"
 
 #include <algorithm>
-#include <functional>
-#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
-#include "cluster/transport/calls/call_args.h"
-#include "node/control/cluster_listing.h"
 #include "node/control/timeline/event_filter.h"
 #include "node/control/timeline/event_rows.h"
 #include "node/runtime/timeline/timeline_service.h"
@@ -47,8 +42,6 @@ class EventWalk {
     if (!is_wanted && event.first_word() != "delete_vhost") return true;
     json::object row = timeline_row(event);
     if (!filter_.accepts(row, event.line) || !is_wanted) return true;
-    // A member of an earlier release asks each node for its own events.
-    if (call.flag("local_only") && event.reporter != call.node.settings().node_name) return true;
     --left_;
     if (view_ == EventView::failovers) return call.sink->row(as_failover_row(row));
     if (view_ == EventView::audit) return call.sink->row(as_audit_row(std::move(row)));
@@ -71,6 +64,7 @@ class EventWalk {
 
 template <EventView view>
 void list_event_view(AdminCall& call) {
+  // A member of release 0.8.0 asks the others for the events that it lacks, which are none.
   if (call.flag("has_timeline")) return done(call);
   const Millis limit_ms = call.within(call.node.settings().cluster.status_timeout_ms) * 8 / 10;
   const auto list = [call] {
@@ -83,52 +77,8 @@ void list_event_view(AdminCall& call) {
                                               return false;
                                             });
   };
-  // The members that an earlier release asks do not wait for each other.
-  call.node.timeline->catch_up(call.flag("local_only") ? limit_ms / 4 : limit_ms, list);
+  call.node.timeline->catch_up(limit_ms, list);
 }
-
-/// A member of a release before 0.8.0 keeps its failovers and audit events to itself, so the
-/// released methods add its rows. A later member sees `has_timeline`, and answers with none.
-template <EventView view>
-class EarlierReleaseMerger final : public RowMerger {
- public:
-  explicit EarlierReleaseMerger(const AdminCall& call) : RowMerger(call) {
-    for (std::string& vhost : call.vhosts()) vhosts_.insert(std::move(vhost));
-  }
-
-  std::vector<MemberQuestion> questions(MemberQuestion to_all) override {
-    std::erase_if(to_all.members, [this](const std::string& name) {
-      const auto* member = call_.broker().catalogue().find_member(std::string_view(name));
-      return member == nullptr ||
-             !call_.app->group()->standings().can(member->id, membership::Ability::run);
-    });
-    to_all.args["has_timeline"] = true;
-    return {std::move(to_all)};
-  }
-  /// Such a member also reports the takeovers that it has seen, marks a deleted virtual host with a
-  /// row, and does not filter its failovers.
-  bool add(const json::object& row) override {
-    const std::int64_t time = transport::number_arg(row, "time", 0);
-    if (row.contains("seen_by") || !row.contains("vhost") || time < call_.number("since", time) ||
-        (call_.args.contains("vhosts") && !vhosts_.contains(transport::text_arg(row, "vhost"))))
-      return true;
-    rows_.emplace(time, row);
-    if (std::ssize(rows_) > limit_) rows_.erase(std::prev(rows_.end()));
-    return true;
-  }
-  bool finish() override {
-    return !rows_.empty() && call_.sink->row(rows_.extract(rows_.begin()).mapped());
-  }
-
-  static std::unique_ptr<RowMerger> make(const AdminCall& call) {
-    return std::make_unique<EarlierReleaseMerger>(call);
-  }
-
- private:
-  const std::int64_t limit_{limit_of_view(call_, view)};
-  std::set<std::string> vhosts_;
-  std::multimap<std::int64_t, json::object, std::greater<>> rows_;
-};
 
 void exchange_timeline(AdminCall& call) {
   if (call.sink->peer().role != "node")
@@ -140,10 +90,8 @@ void exchange_timeline(AdminCall& call) {
 
 void add_timeline_methods(AdminTable& table) {
   table["list_events"] = reading(Needs::nothing, list_event_view<EventView::all>);
-  table["list_audit_events"] = cluster_list(Needs::app, list_event_view<EventView::audit>,
-                                            EarlierReleaseMerger<EventView::audit>::make);
-  table["failover_history"] = cluster_list(Needs::app, list_event_view<EventView::failovers>,
-                                           EarlierReleaseMerger<EventView::failovers>::make);
+  table["list_audit_events"] = reading(Needs::app, list_event_view<EventView::audit>);
+  table["failover_history"] = reading(Needs::app, list_event_view<EventView::failovers>);
   table["timeline_exchange"] = reading(Needs::nothing, exchange_timeline);
 }
 

@@ -166,7 +166,7 @@ class VerdictSurvey : public std::enable_shared_from_this<VerdictSurvey> {
   /// Rates exist only while a plugin or a recent request keeps the sampler running.
   void judge_dropped_messages() {
     const Sampler* sampler = call_.node.sampler.get();
-    const ClusterTotals* totals = sampler == nullptr ? nullptr : sampler->history().totals();
+    const ClusterTotals* totals = sampler == nullptr ? nullptr : &sampler->history().totals();
     if (totals == nullptr)
       return verdict_.add_omission("the rates of messages, which need the management plugin");
     constexpr std::size_t kColumn =

@@ -224,7 +224,7 @@ int run_migrate(Context& context, const Invocation& invocation) {
       return print_error(context, invocation, added.error());
   if (const auto added = add_stream_names(invocation, args); !added)
     return print_error(context, invocation, added.error());
-  // A leader of version 0.4.0 would ignore these options, but it refuses an unknown step.
+  // The node reads these options from the name of the step.
   args["name"] = name + (invocation.flag("back") ? "_back" : "") +
                  (invocation.flag("gradual") ? "_gradual" : "") +
                  (invocation.args.contains("vhost") ? "_vhost" : "");

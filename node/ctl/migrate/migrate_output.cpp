@@ -83,9 +83,7 @@ void show_migration_plan(std::ostream& out, const json::value& plan) {
 }
 
 void show_migration_mode(std::ostream& out, const json::value& plan) {
-  const json::value* gradual = find_at(plan, "gradual");
-  if (gradual == nullptr) return;  // the leader has version 0.4.0
-  if (*gradual == true) {
+  if (const json::value* gradual = find_at(plan, "gradual"); gradual && *gradual == true) {
     out << "Each queue stays on the old broker until it has a consumer here, 'migrate move' names "
            "it, or 'migrate finish' runs.\n";
     return;

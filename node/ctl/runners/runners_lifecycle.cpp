@@ -103,8 +103,7 @@ int run_stop(Context& context, const Invocation& invocation) {
   if (pid == 0 || invocation.flag("no_wait")) return kExitOk;
   if (shutdown) say(context, invocation, fmt::format("Waiting for PID {} to terminate", pid));
   const Millis limit = timeout_of(invocation) > 0 ? timeout_of(invocation) : kStopDefaultMs;
-  // The call fails if the node has ended already, or runs a release before 0.8.0. A node that has
-  // given work up waits for it.
+  // The call fails if the node has ended already. A node that has given work up waits for it.
   // A stop has no fixed end while the node writes a backlog, so only a given limit ends this call.
   const auto end = context.client->call("await_stop", {}, {}, timeout_of(invocation));
   const Millis rest = !end && end.error().code == Errc::timeout ? kStepMs : limit;
@@ -115,14 +114,17 @@ int run_stop(Context& context, const Invocation& invocation) {
   }
   if (const json::value* work = end ? find_at(*end, "given_up") : nullptr;
       work != nullptr && work->is_string() && !work->get_string().empty())
-    return timed_out(context,
-                     fmt::format("node {} has stopped, but messages may be lost, because it has given up {}",
-                                 context.node, std::string_view(work->get_string())));
+    return timed_out(
+        context,
+        fmt::format("node {} has stopped, but messages may be lost, because it has given up {}",
+                    context.node, std::string_view(work->get_string())));
   if (has_ended && entry && entry->pid == pid && has_ended_abruptly(context, *entry))
-    return timed_out(context,
-                     fmt::format("node {} has ended before its stop was complete, so messages without confirms and "
-                                 "transient ones may be lost; see its log and the setting warren.stop_timeout",
-                                 context.node));
+    return timed_out(
+        context,
+        fmt::format(
+            "node {} has ended before its stop was complete, so messages without confirms and "
+            "transient ones may be lost; see its log and the setting warren.stop_timeout",
+            context.node));
   if (shutdown)
     say(context, invocation,
         fmt::format("RabbitMQ node {} running at PID {} successfully shut down", context.node,
@@ -178,15 +180,17 @@ int run_wait(Context& context, const Invocation& invocation) {
   return kExitOk;
 }
 
-/// 3.10.8 fails at once when there is no such node; a process that was just started gets a moment here.
+/// 3.10.8 fails at once when there is no such node; a process that was just started gets a moment
+/// here.
 int run_await_startup(Context& context, const Invocation& invocation) {
   constexpr Millis kToAppearMs = 20'000;
   const Millis limit = timeout_of(invocation);
   Millis waited = -kStepMs;
-  const bool reached = wait_until(context, limit == 0 ? kToAppearMs : std::min(limit, kToAppearMs), [&] {
-    waited += kStepMs;
-    return static_cast<bool>(try_connect(context, invocation, kAttemptMs));
-  });
+  const bool reached =
+      wait_until(context, limit == 0 ? kToAppearMs : std::min(limit, kToAppearMs), [&] {
+        waited += kStepMs;
+        return static_cast<bool>(try_connect(context, invocation, kAttemptMs));
+      });
   if (!reached) return connect(context, invocation);
   const Millis left = limit == 0 ? 0 : std::max(limit - waited, kStepMs);
   const bool settled = wait_until(context, left, [&] { return !is_booting(context); });
@@ -198,9 +202,9 @@ int run_await_startup(Context& context, const Invocation& invocation) {
 static int report_parameters(Context& context, const Invocation& invocation) {
   const Globals& globals = invocation.globals;
   const std::vector<Column> columns = columns_of(invocation.command->columns);
-  const auto formatter =
-      make_formatter(globals.formatter, context.world.out, columns,
-                     {!globals.silent && !globals.no_headers && !globals.legacy, context.world.out_is_tty});
+  const auto formatter = make_formatter(
+      globals.formatter, context.world.out, columns,
+      {!globals.silent && !globals.no_headers && !globals.legacy, context.world.out_is_tty});
   const Outcome outcome = ask(context, invocation, call_args(invocation), [&](json::object row) {
     json::value value = parsed_json(plain_text(row["value"]));
     hide_secrets(value);
@@ -227,7 +231,7 @@ int run_report(Context& context, const Invocation& invocation) {
     one.args.clear();
     one.columns.clear();
     context.banner_done = false;
-    const int code = part.ends_with("_parameters")  ? report_parameters(context, one)
+    const int code = part.ends_with("_parameters") ? report_parameters(context, one)
                      : one.command->run != nullptr ? one.command->run(context, one)
                                                    : run_plain(context, one);
     if (code != kExitOk) worst = code;

@@ -181,7 +181,7 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
       server::blank_samples(*counters);
 
   const auto sampler = args_.contains("rates") ? call_->node.sampler : nullptr;
-  if (const auto* history = sampler ? sampler->history().totals() : nullptr) {
+  if (const auto* history = sampler ? &sampler->history().totals() : nullptr) {
     std::vector<const Track*> tracks;
     if (whole) tracks.push_back(&history->all());
     for (std::size_t i = 0; !whole && i < vhosts.size(); ++i)

@@ -143,11 +143,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   }
 
   void take_key(const json::object& row) {
-    const std::string_view vhost = text_at(row, "vhost"), name = text_at(row, "name");
-    if (const auto* key = row.if_contains("key")) return rank_once(key, vhost, name);
-    // A member of the first release sends whole rows instead of keys.
-    if (call_->sees(vhost) && query_.names.wants(name))
-      rank_once(find_path(queue_json(row), query_.sort), vhost, name);
+    rank_once(row.if_contains("key"), text_at(row, "vhost"), text_at(row, "name"));
   }
 
   /// A queue whose leader changes meanwhile is named by two members, or also as leaderless.

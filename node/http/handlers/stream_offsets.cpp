@@ -74,8 +74,7 @@ void with_stream_positions(const CallRef& call, std::string_view part,
       {"list_stream_positions", args}, [found](const json::object& row) { found->take(row); },
       [call, found, then = std::move(then)] {
         if (found->is_complete) return then(found);
-        call->fail(503, "unavailable",
-                   "The stream's leader does not answer, or runs an earlier release.");
+        call->fail(503, "unavailable", "The stream's leader does not answer.");
       });
 }
 

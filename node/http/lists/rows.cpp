@@ -1,8 +1,5 @@
 #include "node/http/lists/rows.h"
 
-#include "node/http/lists/listing.h"
-#include "node/stats/counter_sums.h"
-
 #include <fmt/chrono.h>
 
 #include <algorithm>
@@ -10,6 +7,9 @@
 #include <iterator>
 #include <set>
 #include <tuple>
+
+#include "node/http/lists/listing.h"
+#include "node/stats/counter_sums.h"
 
 namespace warren::http {
 
@@ -38,14 +38,17 @@ json::value column_or_null(const json::object& row, std::string_view column) {
 
 void empty_is_null(json::object& row, std::initializer_list<const char*> columns) {
   for (const char* column : columns)
-    if (auto* value = row.if_contains(column); value != nullptr && value->is_string() && value->get_string().empty())
+    if (auto* value = row.if_contains(column);
+        value != nullptr && value->is_string() && value->get_string().empty())
       *value = nullptr;
 }
 
 /// Tools take counters that are missing for "never".
 void never_is_absent(json::object& row) {
   const json::object& stats = object_at(row, "message_stats");
-  if (std::none_of(stats.begin(), stats.end(), [](const auto& entry) { return entry.value().is_number() && entry.value() != 0; }))
+  if (std::none_of(stats.begin(), stats.end(), [](const auto& entry) {
+        return entry.value().is_number() && entry.value() != 0;
+      }))
     row.erase("message_stats");
 }
 
@@ -63,14 +66,17 @@ void append(json::array& out, const json::array* more) {
 
 std::string_view text_at(const json::object& row, std::string_view column) {
   const auto* value = row.if_contains(column);
-  return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : std::string_view{};
+  return value != nullptr && value->is_string() ? std::string_view(value->get_string())
+                                                : std::string_view{};
 }
 
 std::uint64_t number_at(const json::object& row, std::string_view column) {
   const auto* value = row.if_contains(column);
   if (value == nullptr) return 0;
   if (value->is_uint64()) return value->get_uint64();
-  return value->is_int64() && value->get_int64() > 0 ? static_cast<std::uint64_t>(value->get_int64()) : 0;
+  return value->is_int64() && value->get_int64() > 0
+             ? static_cast<std::uint64_t>(value->get_int64())
+             : 0;
 }
 
 json::object connection_details(std::string_view connection) {
@@ -90,7 +96,9 @@ json::object connection_details(std::string_view connection) {
   return out;
 }
 
-std::string_view connection_of(std::string_view channel) { return channel.substr(0, channel.rfind(" (")); }
+std::string_view connection_of(std::string_view channel) {
+  return channel.substr(0, channel.rfind(" ("));
+}
 
 /// The nodes of pids such as <rabbit@host.example.org.1671646000.58.0>.
 json::array nodes_of(const json::object& row, std::string_view pids) {
@@ -117,20 +125,24 @@ std::string time_text(std::uint64_t unix_ms) {
 json::object queue_json(json::object row) {
   open_table(row, "arguments");
   if (text_at(row, "type") != "classic") row.erase("idle_since");  // as there
-  if (const std::uint64_t since = number_at(row, "idle_since"); since != 0) row["idle_since"] = time_text(since);
+  if (const std::uint64_t since = number_at(row, "idle_since"); since != 0)
+    row["idle_since"] = time_text(since);
   if (json::array mirrors = nodes_of(row, "slave_pids"); !mirrors.empty()) {
     row["slave_nodes"] = std::move(mirrors);
     row["synchronised_slave_nodes"] = nodes_of(row, "synchronised_slave_pids");
   }
-  empty_is_null(row, {"policy", "operator_policy", "exclusive_consumer_tag", "single_active_consumer_tag"});
+  empty_is_null(
+      row, {"policy", "operator_policy", "exclusive_consumer_tag", "single_active_consumer_tag"});
   never_is_absent(row);
-  if (object_at(row, "effective_policy_definition").empty()) row["effective_policy_definition"] = json::object{};
+  if (object_at(row, "effective_policy_definition").empty())
+    row["effective_policy_definition"] = json::object{};
   if (text_at(row, "type") == "quorum") {  // 3.10 has another name for it there
     json::value active = column_or_null(row, "single_active_consumer_tag");
     row["single_active_consumer_ctag"] = std::move(active);
   }
-  for (const char* key : {"pid", "owner_pid", "exclusive_consumer_pid", "slave_pids", "synchronised_slave_pids",
-                          "mirror_pids", "synchronised_mirror_pids", "disk_reads", "disk_writes"})
+  for (const char* key :
+       {"pid", "owner_pid", "exclusive_consumer_pid", "slave_pids", "synchronised_slave_pids",
+        "mirror_pids", "synchronised_mirror_pids", "disk_reads", "disk_writes"})
     row.erase(key);
   return row;
 }
@@ -142,8 +154,9 @@ json::object connection_json(json::object row) {
   row["type"] = "network";
   json::value user = column_or_null(row, "user");
   row["user_who_performed_action"] = std::move(user);
-  empty_is_null(row, {"ssl_protocol", "ssl_key_exchange", "ssl_cipher", "ssl_hash", "peer_cert_subject",
-                      "peer_cert_issuer", "peer_cert_validity", "wait_reason", "wait_text"});
+  empty_is_null(row,
+                {"ssl_protocol", "ssl_key_exchange", "ssl_cipher", "ssl_hash", "peer_cert_subject",
+                 "peer_cert_issuer", "peer_cert_validity", "wait_reason", "wait_text"});
   if (text_at(row, "user_provided_name").empty()) row.erase("user_provided_name");
   row.erase("pid");
   return row;
@@ -165,7 +178,8 @@ namespace {
 std::int64_t channel_number(std::string_view channel) {
   std::int64_t number = 0;
   const auto open = channel.rfind('(');
-  if (open != std::string_view::npos) std::from_chars(channel.data() + open + 1, channel.data() + channel.size(), number);
+  if (open != std::string_view::npos)
+    std::from_chars(channel.data() + open + 1, channel.data() + channel.size(), number);
   return number;
 }
 
@@ -180,10 +194,11 @@ json::object consumer_json(const json::object& row) {
   channel["number"] = channel_number(channel_name);
   channel["node"] = text_at(row, "node");
   channel["user"] = text_at(row, "user");
-  json::object out{{"queue", json::object{{"name", text_at(row, "queue_name")}, {"vhost", text_at(row, "vhost")}}},
+  json::object out{{"queue", json::object{{"name", text_at(row, "queue_name")},
+                                          {"vhost", text_at(row, "vhost")}}},
                    {"channel_details", std::move(channel)}};
-  for (const char* column : {"consumer_tag", "ack_required", "prefetch_count", "active", "activity_status",
-                             "exclusive", "consumer_timeout"})
+  for (const char* column : {"consumer_tag", "ack_required", "prefetch_count", "active",
+                             "activity_status", "exclusive", "consumer_timeout"})
     out[column] = column_or_null(row, column);
   out["arguments"] = plain_table(column_or_null(row, "arguments"));
   return out;
@@ -202,7 +217,8 @@ void sort_rows(json::array& rows) {
 json::array nodes_json(json::array rows) {
   std::set<std::string, std::less<>> running;
   for (const auto& value : rows)
-    if (const auto* row = value.if_object(); row != nullptr && column_or_null(*row, "running") == json::value(true))
+    if (const auto* row = value.if_object();
+        row != nullptr && column_or_null(*row, "running") == json::value(true))
       running.emplace(text_at(*row, "name"));
   json::array out;
   for (auto& value : rows) {
@@ -213,9 +229,10 @@ json::array nodes_json(json::array rows) {
     // Who does not run is no partition.
     if (const auto* cut = array_at(row, "partitions")) {
       json::array kept;
-      std::copy_if(cut->begin(), cut->end(), std::back_inserter(kept), [&running](const json::value& name) {
-        return name.is_string() && running.contains(std::string_view(name.get_string()));
-      });
+      std::copy_if(
+          cut->begin(), cut->end(), std::back_inserter(kept), [&running](const json::value& name) {
+            return name.is_string() && running.contains(std::string_view(name.get_string()));
+          });
       row["partitions"] = std::move(kept);
     }
     out.push_back(std::move(row));
@@ -243,7 +260,8 @@ void add_vhost(VhostTotals& to, const json::object& numbers) {
   to.channels += number_at(numbers, "channels");
   json::object lengths = parts(numbers, {"messages", "messages_ready", "messages_unacknowledged"});
   if (!lengths.contains("messages"))
-    lengths["messages"] = number_at(numbers, "messages_ready") + number_at(numbers, "messages_unacknowledged");
+    lengths["messages"] =
+        number_at(numbers, "messages_ready") + number_at(numbers, "messages_unacknowledged");
   add_counters(to.lengths, lengths);
   add_counters(to.traffic, parts(numbers, {"recv_oct", "send_oct"}));
   add_counters(to.message_stats, object_at(numbers, "message_stats"));
@@ -251,7 +269,8 @@ void add_vhost(VhostTotals& to, const json::object& numbers) {
 
 NodeSums sum_nodes(const json::array& rows, const std::function<bool(std::string_view)>& counts) {
   NodeSums sums;
-  add_counters(sums.all.lengths, {{"messages", 0}, {"messages_ready", 0}, {"messages_unacknowledged", 0}});
+  add_counters(sums.all.lengths,
+               {{"messages", 0}, {"messages_ready", 0}, {"messages_unacknowledged", 0}});
   for (const auto& value : rows) {
     const auto* row = value.if_object();
     if (row == nullptr) continue;
@@ -259,16 +278,12 @@ NodeSums sum_nodes(const json::array& rows, const std::function<bool(std::string
     append(sums.contexts, array_at(*row, "contexts"));
     const json::object& totals = object_at(*row, "totals");
     add_counters(sums.churn_rates, object_at(totals, "churn_rates"));
-    bool by_vhost = false;  // nodes of the first release count messages of all vhosts together
     for (const auto& [vhost, numbers] : object_at(totals, "vhosts")) {
       const auto* of_vhost = numbers.if_object();
-      if (of_vhost == nullptr) continue;
-      by_vhost = by_vhost || of_vhost->contains("message_stats");
-      if (!counts(vhost)) continue;
+      if (of_vhost == nullptr || !counts(vhost)) continue;
       add_vhost(sums.all, *of_vhost);
       add_vhost(sums.vhosts[std::string(vhost)], *of_vhost);
     }
-    if (!by_vhost) add_counters(sums.all.message_stats, object_at(totals, "message_stats"));
   }
   return sums;
 }

@@ -48,7 +48,7 @@ std::shared_ptr<SharedLink> LaneLinks::link(Role role) {
   const bool is_inward = role == consume_on_old;
   SharedLink::Options options{role == consume_here ? Side::here : Side::old, vhost_,
                               role == publish_on_old ? "publisher" : "consumer",
-                              is_inward ? lock_name("").name : "", slot.channel_max};
+                              is_inward ? lock_name().name : "", slot.channel_max};
   slot.failed_at = 0;
   slot.link = std::make_shared<SharedLink>(context_, std::move(options),
                                            is_inward ? budgets_.inward : budgets_.outward);
@@ -71,20 +71,15 @@ bool LaneLinks::has_room(Side from, ChannelUse use) const {
 }
 
 /// RabbitMQ 4 keeps the exclusive queues of a stopped node, although their connections have ended.
-ObjectName LaneLinks::lock_name(const std::string& suffix) const {
-  ObjectName lock{vhost_, fmt::format("{}lock{}", kOwnPrefix, suffix)};
+ObjectName LaneLinks::lock_name() const {
+  ObjectName lock{vhost_, fmt::format("{}lock", kOwnPrefix)};
   while (context_.estate->is_unreachable(lock)) lock.name += '+';
   return lock;
 }
 
 bool LaneLinks::is_locked_by_other() const {
   const SharedLink* own = slots_[consume_on_old].link.get();
-  return (own == nullptr || !own->is_ready()) && context_.estate->queues.contains(lock_name(""));
-}
-
-bool LaneLinks::has_queue_lock(const std::string& queue) const {
-  return context_.estate->queues.contains(
-      lock_name(fmt::format(".{:016x}", broker::routing::stable_hash(queue))));
+  return (own == nullptr || !own->is_ready()) && context_.estate->queues.contains(lock_name());
 }
 
 }  // namespace warren::migration

@@ -36,8 +36,6 @@ class LaneLinks {
   bool has_room(Side from, ChannelUse use) const;
   /// Whether the old broker has listed a lock that this object does not hold.
   bool is_locked_by_other() const;
-  /// Whether the old broker has listed the lock that version 0.4.0 has for a single queue.
-  bool has_queue_lock(const std::string& queue) const;
   LaneBudgets& budgets() const { return budgets_; }
 
  private:
@@ -48,7 +46,7 @@ class LaneLinks {
     std::string logged_error;
   };
 
-  ObjectName lock_name(const std::string& suffix) const;
+  ObjectName lock_name() const;
   void note_failure(Slot& slot);
 
   Context& context_;

@@ -77,15 +77,10 @@ void QueueMove::note_health(Side side, const Sample& next) {
   }
 }
 
-bool QueueMove::has_queue_lock() const {
-  return links_->has_queue_lock(use_.name().name) ||
-         links_->has_queue_lock(name_on_old(use_.name(), *context_.estate).name);
-}
-
 void QueueMove::look_for_stale_lane() {
   if (has_stale_lane_) use_.doubt_consumers(Side::old);
   if (!lane_ && context_.estate->asked_at > lane_changed_at_)
-    has_stale_lane_ = links_->is_locked_by_other() || has_queue_lock();
+    has_stale_lane_ = links_->is_locked_by_other();
 }
 
 // ---- deciding -----------------------------------------------------------------------------------
@@ -138,7 +133,7 @@ bool QueueMove::wants_lane() const {
          sample(*from).asked_at > lane_changed_at_ && fits_target(*from) &&
          !use_.is_full(opposite(*from)) && !use_.waits_for_alarm() &&
          fruitless_lanes_ < kFruitlessLanesMax && context_.env.steady_ms() >= retry_at_ &&
-         sample(Side::old).asked_at >= old_settled_at_ && has_target() && !has_queue_lock();
+         sample(Side::old).asked_at >= old_settled_at_ && has_target();
 }
 
 bool QueueMove::has_free_channel() const {

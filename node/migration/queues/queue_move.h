@@ -53,7 +53,6 @@ class QueueMove {
   bool is_short_lived(Side from) const;
   bool needs_standing_lane() const;
   bool must_poll(Side from) const;
-  bool has_queue_lock() const;
   std::string reason_to_wait() const;
   void note_health(Side side, const Sample& next);
   void look_for_stale_lane();

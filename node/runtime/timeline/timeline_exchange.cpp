@@ -83,7 +83,7 @@ void Exchange::take_reply(const std::string& name, const Result<boost::json::val
       if (has_more || links_.timeline.append_missing(member.progress, 0, nothing))
         member.is_due = true;
       if (has_more) member.waiters.insert(member.waiters.end(), waiters.begin(), waiters.end());
-    } else if (reply || reply.error().code != Errc::unsupported) {
+    } else {
       member.retry_at_ms = now_ms_ + kExchangeRetryMs;
     }
   }

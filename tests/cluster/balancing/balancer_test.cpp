@@ -125,7 +125,7 @@ TEST_F(BalancerTest, AnIdleClusterIsSurveyedRarelyUntilANodeHasNews) {
   EXPECT_TRUE(surveys_within(10'000));
   run_for(10'000);
   activity = 0;
-  EXPECT_TRUE(surveys_within(40'000)) << "an earlier release";
+  EXPECT_TRUE(surveys_within(40'000)) << "the activity is unknown";
 }
 
 TEST_F(BalancerTest, SeveralNodesAreEmptiedOnlyIfTheRestHasRoomForAllOfThem) {
@@ -281,18 +281,6 @@ TEST_F(BalancerTest, ADiscThatStallsAgainAndAgainGetsNoMoreLeaders) {
     returned.push_back(nodes[3].led.size());
   }
   EXPECT_THAT(returned, ElementsAre(4, 4, 4, 0, 0));
-}
-
-TEST_F(BalancerTest, DuringAnUpgradeOnlyMissingCopiesArePlanned) {
-  add_nodes({100, 100, 100, 100});
-  for (int i = 0; i < 10; ++i) add_queue({1, 2, 3}, kGiB);
-  nodes[4].is_of_earlier_release = true;
-  run_for(5 * kMinute);
-  EXPECT_EQ(moves, 0U);
-  EXPECT_EQ(status().obstacle, "rabbit@n4 runs an earlier release");
-  lose(3);
-  run_for(5 * kMinute);
-  EXPECT_EQ(copies_on(4), 10U);
 }
 
 TEST_F(BalancerTest, MalformedControlsAndReportsAreIgnored) {

@@ -27,7 +27,7 @@ class ModelCluster {
   struct Node {
     std::uint64_t capacity{0}, used{0}, plan_requests{0};
     membership::Standing standing{};
-    bool has_stalled{false}, is_of_earlier_release{false};
+    bool has_stalled{false};
     std::set<QueueId> led{};
   };
   struct Queue : placement::QueueFacts {
@@ -123,7 +123,6 @@ class ModelCluster {
 
  private:
   Result<Report> call(MemberId id, const Request& request) {
-    if (nodes[id].is_of_earlier_release) return make_error(Errc::unsupported, "unknown method");
     if (!encodes_calls) return answer(nodes[id], request);
     return report_from_json(to_json(answer(nodes[id], request_from_json(to_json(request)))));
   }

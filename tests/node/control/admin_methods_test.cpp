@@ -14,8 +14,8 @@ TEST(AdminMethods, ListsOfObjectsOnSingleNodesAreClusterWide) {
   std::vector<std::string> names;
   for (const auto& [name, method] : admin_methods())
     if (method.merge != nullptr) names.push_back(name);
-  EXPECT_THAT(names, testing::IsSupersetOf({"failover_history", "list_channels", "list_connections",
-                                            "list_consumers", "list_exchange_counts", "list_nodes",
+  EXPECT_THAT(names, testing::IsSupersetOf({"list_channels", "list_connections", "list_consumers",
+                                            "list_exchange_counts", "list_nodes",
                                             "list_queue_ranks", "list_queues", "list_shovels"}));
 }
 

@@ -34,20 +34,5 @@ TEST(SharedSettings, EachKindOfValueMakesADifference) {
     EXPECT_NE(compared({line}), compared({})) << line.first;
 }
 
-TEST(SharedSettings, AListingGivesTheSameValuesExceptForHiddenAndUnknownOnes) {
-  const config::Config from =
-      config_with({{"warren.lease", "2s"},
-                   {"default_policies.operator.a.expires", "5"},
-                   {"default_policies.operator.a.classic_queues.ha_mode", "all"},
-                   {"default_users.a.password", "b"}});
-  SettingValues listing;
-  for (const config::Entry& entry : from.entries()) listing[entry.key] = entry.shown();
-  listing.erase("warren.replicas");
-  SettingValues expected = shared_settings(from, "salt");
-  expected.erase("warren.replicas");
-  expected.erase("default_users.$name.$name");
-  EXPECT_EQ(listed_shared_settings(listing, "salt"), expected);
-}
-
 }  // namespace
 }  // namespace warren::server

@@ -101,19 +101,6 @@ TEST_F(SharedLanes, ABacklogOnTheOldBrokerDoesNotHoldBackAPublisherThatHasMoved)
   EXPECT_EQ(length(old_, "jobs"), 1205U);
 }
 
-TEST_F(SharedLanes, AQueueWaitsForTheLockOfALaneOfThePreviousVersion) {
-  const std::string lock =
-      fmt::format("warren.migration.lock.{:016x}", broker::routing::stable_hash("jobs"));
-  for (const char* queue : {"jobs", lock.c_str()}) declare(old_, queue);
-  publish(old_, {"", "jobs"}, 3);
-  run("start");
-  EXPECT_EQ(length(old_, "jobs"), 3U);
-  old_.site.commit(metadata::DeleteQueue{"/", lock});
-  pass_seconds(5);
-  EXPECT_EQ(length(new_, "jobs"), 3U);
-  EXPECT_THAT(status(), Not(HasSubstr("earlier connection")));
-}
-
 TEST_F(GradualMigration, FinishReadsASlowBrokersClientsAgainBeforeItRefuses) {
   declare(old_, "jobs");
   run("start_gradual");

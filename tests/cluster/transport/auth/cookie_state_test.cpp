@@ -85,15 +85,9 @@ TEST_F(CookieStateTest, NoOrderOfStepsTyposAndRestartsSplitsTwoNodes) {
   EXPECT_GT(finished, 100);
 }
 
-TEST_F(CookieStateTest, TheAnswersOfThisAndOfEarlierReleasesAreRead) {
-  const auto earlier = [](const char* text) {
-    return read_cookie_answer(boost::json::object{{"message", text}});
-  };
-  EXPECT_EQ(earlier("not rotating: 00000old is the only cookie").value(), untouched);
-  EXPECT_EQ(earlier("staged: 00000old is used, 00000new is accepted as well").value(), staged);
-  EXPECT_EQ(earlier("committed: 00000new is used, 00000old is still accepted").value(), committed);
-  EXPECT_FALSE(earlier(""));
-  for (const auto& state : {prepared, staged, committed})
+TEST_F(CookieStateTest, AnAnswerIsReadBackUnlessItNamesNoCookie) {
+  EXPECT_FALSE(read_cookie_answer(boost::json::object{{"message", "staged"}}));
+  for (const auto& state : {untouched, prepared, staged, committed})
     EXPECT_EQ(read_cookie_answer(cookie_answer(state, "")).value(), state);
 }
 
