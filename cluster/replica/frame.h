@@ -52,7 +52,7 @@ struct Frame {
   std::optional<Heartbeat> heartbeat;
   std::optional<HeartbeatReply> reply;
   std::vector<GroupMessage> messages;
-  /// Tails that entries of these messages share, each once and none empty; only with the feature flag shared_bodies.
+  /// Tails that entries of these messages share, each once and none empty.
   std::vector<raft::Slice> bodies{};
 };
 

@@ -42,9 +42,6 @@ class Pacer {
   void hurry(storage::GroupUid uid);
   /// Ends PacingOptions::holds_elections.
   void allow_elections();
-  /// A node of an earlier release campaigns in every group whose leader is silent while the digests
-  /// differ. Beside such nodes the audits, which are those heartbeats, run as fast as they can.
-  void set_all_nodes_pace(bool all) { lines_.limit_audits(all); }
   /// Sets raft::Options::yields_catch_up for all paced groups.
   void set_catch_ups_yield(bool yield) const {
     links_.context.patient_raft->yields_catch_up = yield;

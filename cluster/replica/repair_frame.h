@@ -24,7 +24,7 @@ inline constexpr std::size_t kRepairIndexesMax = 64;
 ///
 /// An EntryRequest names its anchor as the first index, with kAnchorBit set. The answer begins with
 /// that index and an entry that holds only the anchor's term, and all its other entries come from
-/// the log that has the anchor. Older versions answer that they have no entry at such an index.
+/// the log that has the anchor.
 inline constexpr raft::Index kAnchorBit = raft::Index{1} << 63U;
 
 constexpr bool is_anchor(raft::Index index) { return (index & kAnchorBit) != 0; }

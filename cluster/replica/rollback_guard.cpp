@@ -67,7 +67,7 @@ Result<void> RollbackGuard::load(bool takes_over) {
   had_history_ = history_.last.count != 0;
   is_enabled_ = had_history_ || !history_.marks.empty();
   if (takes_over && state() == HistoryState::abandoned) history_.state = HistoryState::sound;
-  // A store without a history may be a snapshot from before the feature flag. Its node cannot
+  // A store without a history may be a snapshot from before the first stamp. Its node cannot
   // expect answers, but its queues wait for the metadata, and so for the nodes that know better.
   if (!disc_nodes_.empty() || state() != HistoryState::sound) permit(!had_history_, false);
   return {};
@@ -91,7 +91,7 @@ void RollbackGuard::tick() {
   }
   update_permits();
   wake_sole_voters();
-  is_enabled_ = is_enabled_ || (!node_.shared_.peers().empty() && links_.is_enabled());
+  is_enabled_ = is_enabled_ || !node_.shared_.peers().empty();
   if (!is_enabled_) return;
   const auto is_gone = [this](raft::NodeId node) {
     return node != node_.options_.self && std::ranges::count(disc_nodes_, node) == 0 &&

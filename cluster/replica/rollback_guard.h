@@ -38,8 +38,6 @@ class RollbackGuard {
   struct Links {
     /// The other members that keep their data on disc, witnesses included.
     std::function<std::vector<raft::NodeId>()> disc_nodes;
-    /// Whether all nodes understand the frames of rollback_frame.h.
-    std::function<bool()> is_enabled;
     /// Whether this node knows a leader of the metadata.
     std::function<bool()> has_leader;
     /// Whether an entry of a queue brings new messages.
@@ -134,7 +132,7 @@ class RollbackGuard {
   struct {
     bool runs{false}, marks{false};
   } unwritten_;
-  bool is_enabled_{false};
+  bool is_enabled_{false};   ///< a node that has never had a peer writes no stamps
   bool had_history_{false};  ///< at the start
   bool is_compared_{false};  ///< the metadata if the store is outdated, everything if abandoned
   bool stops_waiting_{false};

@@ -4,7 +4,6 @@
 
 #include <vector>
 
-#include "base/feature_list.h"
 #include "cluster/replica/views/rebuilds.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/app/metadata_group.h"
@@ -19,10 +18,13 @@ DataRepair::DataRepair(replica::ReplicaNode& replica, storage::Store& store,
       store_(store),
       scrub_(storage::scrub_of(store)),
       log_budget_(replica::LogBudget::of(replica)),
-      bodies_(replica, {[&owner] { return owner.catalogue().has_flag(Feature::named_bodies); },
-                        transport::sha256}),
+      bodies_(replica, {[] { return true; }, transport::sha256}),
       copies_(replica, copy_links()),
-      queues_({replica, copies_, loop, log, [&loop] { loop.want_turn(); }}) {}
+      queues_({replica, copies_, loop, log, [&loop] { loop.want_turn(); }}) {
+  storage::share_bodies(store_);
+  storage::order_bodies_by_arrival(store_);
+  replica::Rebuilds(replica_).allow_partial_snapshots();
+}
 
 replica::CopyRepair::Links DataRepair::copy_links() const {
   const auto holders = [this](storage::GroupUid uid) {
@@ -33,22 +35,12 @@ replica::CopyRepair::Links DataRepair::copy_links() const {
     for (const std::uint64_t member : def->leaving) nodes.emplace_back(member);
     return nodes;
   };
-  return {scrub_,
-          [](storage::GroupUid uid) { return uid != kMetadataGroup; },
-          [this] { return owner_.catalogue().has_flag(Feature::copy_repair); },
-          holders,
-          [this](storage::GroupUid uid) { return name_of(uid); },
-          [this] { return owner_.catalogue().has_flag(Feature::log_terms); }};
+  return {
+      scrub_,  [](storage::GroupUid uid) { return uid != kMetadataGroup; }, [] { return true; },
+      holders, [this](storage::GroupUid uid) { return name_of(uid); },      [] { return true; }};
 }
 
 void DataRepair::tick() {
-  if (!shares_bodies_ && owner_.catalogue().has_flag(Feature::shared_bodies)) {
-    shares_bodies_ = true;
-    storage::share_bodies(store_);
-  }
-  if (owner_.catalogue().has_flag(Feature::body_tables)) storage::order_bodies_by_arrival(store_);
-  if (owner_.catalogue().has_flag(Feature::partial_snapshots))
-    replica::Rebuilds(replica_).allow_partial_snapshots();
   log_budget_.enforce();
   bodies_.tick();
   copies_.tick();

@@ -48,7 +48,6 @@ class DataRepair {
   replica::CopyRepair copies_;
   queue_logs::QueueRepair queues_;
   LargeDigests large_digests_{store_};
-  bool shares_bodies_{false};  ///< the store has been allowed to share bodies
 };
 
 }  // namespace warren::server

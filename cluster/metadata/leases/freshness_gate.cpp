@@ -6,7 +6,7 @@ namespace warren::metadata {
 
 Freshness FreshnessGate::freshness() const {
   const Leases& leases = links_.leases;
-  if (leases.is_held() || !links_.uses_leases()) return {};
+  if (leases.is_held()) return {};
   // One of two voters gets no lease without the other, which cannot change anything either.
   if (lacks_majority_ && leases.blocks_majority()) return {};
   return {false, leases.lapsed_ms() < patience_ms_ + excused_ms_, leases.knows_newer()};

@@ -19,7 +19,6 @@ class FreshnessGate {
  public:
   struct Links {
     const Leases& leases;
-    std::function<bool()> uses_leases;  ///< false while the cluster may have older nodes
     std::function<void(std::function<void()>)> post;
   };
 

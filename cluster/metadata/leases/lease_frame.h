@@ -1,6 +1,6 @@
 #pragma once
 // The frames with which nodes request and grant leases on the catalogue. They share a stream with
-// the frames of the proposer and the fence. Earlier releases ignore them.
+// the frames of the proposer and the fence.
 
 #include <cstdint>
 #include <map>

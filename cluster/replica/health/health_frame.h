@@ -1,6 +1,5 @@
 #pragma once
-// The frames with which nodes probe their links and report their vitals. They need the feature flag
-// node_health. Pure.
+// The frames with which nodes probe their links and report their vitals. Pure.
 
 #include <cstdint>
 #include <string>

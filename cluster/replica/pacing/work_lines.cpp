@@ -17,7 +17,6 @@ bool WorkLines::is_ready(Work work, Millis now) const {
     case Work::stand_in: return line.admitted < (is_crowded(Work::election) ? part(32) : window_);
     // An audit seldom finds anything, so audits have a rate, and a lower one beside other work.
     case Work::audit: {
-      if (!limits_audits_) return line.admitted < window_;
       const std::size_t most = part(is_loaded() ? 32 : 2);
       return line.admitted < most && (audits_ < most || now - audits_since_ >= audit_interval_ms_);
     }

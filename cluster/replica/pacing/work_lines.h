@@ -29,9 +29,6 @@ class WorkLines {
   /// Whether groups wait for a place in this window.
   bool is_crowded(Work work) const { return !of(work).waiting.empty(); }
 
-  /// Whether audits have a rate. Without it they have only a window, like all other work.
-  void limit_audits(bool limited) { limits_audits_ = limited; }
-
   /// A group takes a place in the window.
   void enter(Work work, Millis now);
   /// A group gives its place back.
@@ -71,7 +68,6 @@ class WorkLines {
   const Millis heartbeat_ms_;
   std::array<Line, kKindsOfWork> lines_;
   double typical_ms_{0};
-  bool limits_audits_{true};
   Millis audit_interval_ms_{heartbeat_ms_};
   Millis audits_since_{0};
   std::size_t audits_{0};  ///< begun since then

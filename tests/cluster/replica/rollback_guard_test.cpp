@@ -18,12 +18,12 @@ using StoreState = StoreHistory::State;
 /// Guarded nodes with the metadata's group, in which `metadata_voters` vote.
 class GuardedNodes : public Nodes {
  public:
-  GuardedNodes(int count, int metadata_voters) : Nodes(count) {
+  GuardedNodes(int count, int metadata_voters, bool is_guarded = true) : Nodes(count) {
     lose = [this](const InFlight& frame) {
       return down.contains(frame.from.value) || down.contains(frame.to.value) ||
              apart == std::set{frame.from.value, frame.to.value};
     };
-    before_load = [this](Node& node) { add_guard(node); };
+    if (is_guarded) before_load = [this](Node& node) { add_guard(node); };
     for (int i = 1; i <= count; ++i) EXPECT_TRUE(start(i));
     found_with(kMetadataGroup, metadata_voters);
   }
@@ -68,12 +68,16 @@ class GuardedNodes : public Nodes {
     ASSERT_TRUE(at(i).store->write(snapshot_, storage::Durability::synced));
     ASSERT_TRUE(start(i));
   }
+  void restart_with_guards() {
+    before_load = [this](Node& node) { add_guard(node); };
+    for (std::size_t i = 1; i <= nodes.size(); ++i) ASSERT_TRUE(start(static_cast<int>(i)));
+    run(3'000);
+  }
   RollbackGuard& guard(int i) { return *at(i).guard; }
 
   std::set<std::uint64_t> down;
   std::set<std::uint64_t> apart;  ///< two nodes that cannot reach each other
   NodeId unlisted{};              ///< a member that the nodes which start from now on do not know
-  bool has_flag{true};
 
  private:
   void add_guard(Node& node) {
@@ -85,10 +89,9 @@ class GuardedNodes : public Nodes {
       return core != nullptr && core->leader() != raft::kNoNode;
     };
     node.guard = std::make_unique<RollbackGuard>(
-        *node.replica,
-        RollbackGuard::Links{[others] { return others; }, [this] { return has_flag; }, has_leader,
-                             [](const raft::Slice&) { return true; },
-                             [](NodeId id) { return std::to_string(id.value); }});
+        *node.replica, RollbackGuard::Links{[others] { return others; }, has_leader,
+                                            [](const raft::Slice&) { return true; },
+                                            [](NodeId id) { return std::to_string(id.value); }});
     EXPECT_TRUE(node.guard->load());
   }
 
@@ -349,13 +352,12 @@ TEST(RollbackGuardTest, TheComparisonWaitsForAMemberThatJoinedAfterTheSnapshot) 
   EXPECT_FALSE(nodes.replica(1).lost_entries().contains(NodeId(1)));
 }
 
-TEST(RollbackGuardTest, ASnapshotFromBeforeTheFeatureFlagIsRepairedInPlace) {
-  GuardedNodes nodes(2, 2);
-  nodes.has_flag = false;
+TEST(RollbackGuardTest, ASnapshotFromBeforeTheFirstStampIsRepairedInPlace) {
+  GuardedNodes nodes(2, 2, false);
   nodes.found_with(7, 1);
   nodes.put(7, "early");
   nodes.take_snapshot(1);
-  nodes.has_flag = true;
+  nodes.restart_with_guards();
   nodes.put(7, "late");
   nodes.restore(1);
   nodes.run(3'000);
