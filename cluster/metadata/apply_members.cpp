@@ -1,6 +1,7 @@
 // The cluster's own name and its nodes.
 
 #include "cluster/metadata/applier.h"
+#include "cluster/metadata/former_rules.h"
 #include "cluster/metadata/sweep.h"
 
 #include <fmt/format.h>
@@ -10,7 +11,6 @@
 #include <string>
 #include <utility>
 
-#include "base/feature_list.h"
 
 namespace warren::metadata {
 
@@ -80,10 +80,7 @@ Result<ClusterDef> merged(const ClusterDef& known, ClusterDef wanted) {
   std::set<std::string> flags(known.flags.begin(), known.flags.end());
   flags.insert(wanted.flags.begin(), wanted.flags.end());
   wanted.flags.assign(flags.begin(), flags.end());
-  if (wanted.level_chosen && !has_feature(wanted.flags, Feature::compat_level))
-    return make_error(Errc::conflict, "the level can only be set when the feature flag compat_level is enabled");
-  if (wanted.level_chosen && wanted.level > highest_level(wanted))
-    return make_error(Errc::conflict, "the level 4.3 can only be set when the feature flag compat_level_4_3 is enabled");
+  if (auto allowed = check_chosen_level(wanted); !allowed) return allowed.error();
   if (!wanted.level_chosen && known.level_chosen) wanted.choose_level(known.level);
   return wanted;
 }

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "cluster/metadata/applier.h"
 #include "cluster/metadata/equivalence.h"
+#include "cluster/metadata/former_rules.h"
 #include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/own.h"
 #include "cluster/metadata/sweep.h"
@@ -263,7 +264,7 @@ Result<void> Applier::operator()(const DeclareQueue& command) {
   } else if (at != queues.end()) {
     if (is_locked(at->second, command.def))
       return make_error(Errc::already_exists, locked_text(at->second));
-    if (auto text = find_inequivalence(at->second, command.def, c_.cluster_))
+    if (auto text = find_inequivalence(at->second, command.def, uncompared_arguments(c_.cluster_)))
       return make_error(Errc::conflict, std::move(*text));
     return {};
   }

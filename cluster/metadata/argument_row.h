@@ -6,7 +6,6 @@
 #include <span>
 #include <string_view>
 
-#include "base/feature.h"
 #include "cluster/metadata/types.h"
 
 namespace warren::metadata {
@@ -91,11 +90,10 @@ struct PolicyKey {
 /// The queue types for which a redeclaration must give the argument the same value.
 ///
 /// Each member judges this by itself when it applies the command, and members that judge
-/// differently have different catalogues from then on. An argument that the first release did not
-/// compare therefore needs a feature flag: all members compare it as soon as the flag is enabled.
+/// differently have different catalogues from then on. An argument that was not compared before
+/// therefore needs a feature flag, and a line in uncompared_arguments() of former_rules.h.
 struct Compared {
   QueueTypes types{0};
-  std::optional<Feature> since{};  ///< without a flag, the first release compares it
 };
 
 struct QueueArgument {

@@ -3,7 +3,6 @@
 // policies and the comparison with an existing queue all read these rows. An argument without a row
 // is kept, shown and ignored, as RabbitMQ does it.
 
-#include "base/feature_list.h"
 #include "cluster/metadata/argument_row.h"
 
 namespace warren::metadata {
@@ -135,16 +134,16 @@ inline constexpr QueueArgument kRows[] = {
     // The policy wins, so that an operator can change the order that a migration has chosen.
     {"x-requeue-to",                    kNotStream,  kEnd,      {},            kPolicy, risk::kOrder,
      {"requeue-to", kNotStream, kEnd, "end of a queue (front or back)", Operators::decide}},
-    {"x-group-by",                      kNotStream,  kGroupBy,  {kNotStream, Feature::message_groups}, kArgument, risk::kOrder | risk::kRefuses,
+    {"x-group-by",                      kNotStream,  kGroupBy,  {kNotStream}, kArgument, risk::kOrder | risk::kRefuses,
      {"group-by", kNotStream, kGroupBy, "key: use routing-key, header:NAME or group-id", Operators::decide}},
-    {"x-group-window",                  kNotStream,  kGroupWindow, {kNotStream, Feature::message_groups}, kArgument, risk::kOrder,
+    {"x-group-window",                  kNotStream,  kGroupWindow, {kNotStream}, kArgument, risk::kOrder,
      {"group-window", kNotStream, kGroupWindow, "number of messages (1 to 65535)", Operators::decide},
      "x-group-by", "it needs the argument x-group-by"},
     // A declare accepts a value of any type for x-consumer-timeout and x-quorum-target-group-size,
     // but only an integer has an effect.
     {"x-consumer-timeout",              kEvery,      kAny,      {},            kLower, risk::kRefuses,
      {"consumer-timeout", kEvery, kCount, "consumer timeout", Operators::lower}},
-    {"x-replicas",                      kEvery,      kCopies,   {kEvery, Feature::compared_replicas}, kArgument, risk::kFailover,
+    {"x-replicas",                      kEvery,      kCopies,   {kEvery}, kArgument, risk::kFailover,
      {"replicas", kEvery, kCopies, "number of replicas (1 to 7)", Operators::decide}},
     {"x-quorum-target-group-size",      kEvery,      kAny,      {},            kArgument, risk::kFailover,
      {"target-group-size", kQuorum, kSize, "target group size", Operators::decide}},

@@ -83,21 +83,19 @@ struct KeepStream {
   std::int64_t ms{0};
 };
 
-/// Requires: the feature flag `paused_queues`.
 struct PauseQueue {
   QueueUid uid{0};
   bool paused{true};
 };
 
 /// Removes the mark of an inert queue or delayed exchange (inert.h). Fails with not_found if it has none.
-/// Requires: the feature flag `inert_queues`.
 struct Activate {
   std::string vhost, name;
   bool exchange{false};
 };
 
 /// Replaces the type, the arguments and the former arguments of a queue that is no stream. It fails with conflict
-/// unless the queue is at `revision`, so it acts at most once. Requires: the feature flag `altered_queues`.
+/// unless the queue is at `revision`, so it acts at most once.
 struct AlterQueue {
   QueueUid uid{0};
   std::uint32_t revision{0};
@@ -108,7 +106,6 @@ struct AlterQueue {
 };
 
 /// Records a declaration with the former arguments that were replaced at `replaced_ms`.
-/// Requires: the feature flag `altered_queues`.
 struct NoteFormerUse {
   QueueUid uid{0};
   std::int64_t replaced_ms{0};

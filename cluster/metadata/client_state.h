@@ -38,14 +38,13 @@ std::string full_client_state_text(std::string_view vhost, const EntryLimit& lim
 /// Changes several entries at once: first the erasures, then `put`. It fails with `conflict` unless
 /// each key in `expect` has that revision, where 0 means that the key is absent. It fails with
 /// `exhausted` if it would add an entry beyond one of its `limits`.
-/// Requires: the feature flag mqtt.
 struct ChangeClientState {
   std::string vhost;
   std::vector<std::pair<std::string, std::uint64_t>> expect{};
   std::vector<std::string> erase{};
   std::vector<std::string> erase_prefixes{};
   std::vector<ClientStateEntry> put{};  ///< their `vhost` is ignored
-  std::vector<EntryLimit> limits{};     ///< requires the feature flag `quotas`
+  std::vector<EntryLimit> limits{};
 };
 
 /// Invariant: the indexes and the sizes describe exactly the entries.

@@ -65,6 +65,17 @@ std::optional<std::string> compare_type(const std::string& where, const QueueDef
                  queue_type_name(existing.type));
 }
 
+QueueDef with_former_arguments(const QueueDef& queue, const FormerArguments& former) {
+  QueueDef earlier;
+  earlier.type = former.type;
+  earlier.arguments = former.arguments;
+  earlier.durable = queue.durable;
+  earlier.exclusive = queue.exclusive;
+  earlier.auto_delete = queue.auto_delete;
+  earlier.ignores_grouping = queue.ignores_grouping;
+  return earlier;
+}
+
 std::string print_table(const FieldTable& table) {
   std::string out = "[";
   for (const auto& [name, value] : table) {
@@ -108,16 +119,12 @@ BindingDef normalised(BindingDef def) {
 
 std::string print_argument(const FieldValue& value) { return std::visit(Printer{}, value.v); }
 
-bool is_compared(const QueueArgument& row, QueueType type, const ClusterDef& cluster) {
-  const std::optional<Feature> flag = row.compared.since;
-  return includes(row.compared.types, type) &&
-         (!flag || has_feature(cluster.flags, *flag));
-}
+bool is_compared(const QueueArgument& row, QueueType type) { return includes(row.compared.types, type); }
 
 std::optional<std::string> find_inequivalence(const QueueDef& existing, const QueueDef& requested,
-                                              const ClusterDef& cluster) {
+                                              std::span<const std::string_view> uncompared) {
   for (const FormerArguments& former : existing.former)
-    if (matches_former(existing, former, requested, cluster)) return std::nullopt;
+    if (!find_inequivalence(with_former_arguments(existing, former), requested, uncompared)) return std::nullopt;
   const std::string place = where("queue", existing.name, existing.vhost);
   const bool is_durable = existing.durable && !existing.exclusive;
   const bool asks_durable = requested.durable && !requested.exclusive;
@@ -125,7 +132,8 @@ std::optional<std::string> find_inequivalence(const QueueDef& existing, const Qu
   if (existing.auto_delete != requested.auto_delete)
     return differs("auto_delete", place, requested.auto_delete, existing.auto_delete);
   for (const QueueArgument& row : queue_arguments()) {  // the first that differs is named, as in RabbitMQ
-    if (!is_compared(row, existing.type, cluster) || ignores_argument(existing, row.name)) continue;
+    if (!is_compared(row, existing.type) || ignores_argument(existing, row.name)) continue;
+    if (std::ranges::count(uncompared, row.name) != 0) continue;
     if (auto text = row.name == kTypeArgument
                         ? compare_type(place, existing, requested)
                         : compare_argument(row.name, place, existing.arguments, requested.arguments))
@@ -172,23 +180,12 @@ void replace_arguments(QueueDef& queue, QueueType type, FieldTable arguments) {
   queue.arguments = std::move(arguments);
 }
 
-bool matches_former(const QueueDef& queue, const FormerArguments& former, const QueueDef& requested,
-                    const ClusterDef& cluster) {
-  QueueDef earlier;
-  earlier.type = former.type;
-  earlier.arguments = former.arguments;
-  earlier.durable = queue.durable;
-  earlier.exclusive = queue.exclusive;
-  earlier.auto_delete = queue.auto_delete;
-  earlier.ignores_grouping = queue.ignores_grouping;
-  return !find_inequivalence(earlier, requested, cluster);
+bool matches_former(const QueueDef& queue, const FormerArguments& former, const QueueDef& requested) {
+  return !find_inequivalence(with_former_arguments(queue, former), requested);
 }
 
-const FormerArguments* find_used_former(const QueueDef& queue, const QueueDef& requested,
-                                        const ClusterDef& cluster) {
-  const auto matches = [&](const FormerArguments& former) {
-    return matches_former(queue, former, requested, cluster);
-  };
+const FormerArguments* find_used_former(const QueueDef& queue, const QueueDef& requested) {
+  const auto matches = [&](const FormerArguments& former) { return matches_former(queue, former, requested); };
   const auto found = std::ranges::find_if(*queue.former, matches);
   return found == queue.former.end() || matches({queue.type, queue.arguments}) ? nullptr : &*found;
 }

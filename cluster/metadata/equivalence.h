@@ -6,19 +6,21 @@
 #include "cluster/metadata/types.h"
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
 namespace warren::metadata {
 
-/// Whether queues of this type must have the same value of the argument, in a cluster with these flags.
-bool is_compared(const QueueArgument& row, QueueType type, const ClusterDef& cluster);
+/// Whether queues of this type must have the same value of the argument.
+bool is_compared(const QueueArgument& row, QueueType type);
 
 /// Nothing when `requested` describes what exists; else the text of the 406 refusal.
 /// Exclusive queues count as not durable. Integer widths do not matter. Which arguments of a queue are
 /// compared, and in which order, says the table of arguments. The former arguments of a queue are accepted too.
+/// The arguments in `uncompared` may differ.
 std::optional<std::string> find_inequivalence(const QueueDef& existing, const QueueDef& requested,
-                                              const ClusterDef& cluster);
+                                              std::span<const std::string_view> uncompared = {});
 std::optional<std::string> find_inequivalence(const ExchangeDef& existing,
                                               const ExchangeDef& requested);
 
@@ -30,12 +32,10 @@ inline constexpr std::size_t kFormerArgumentsMax = 8;
 void replace_arguments(QueueDef& queue, QueueType type, FieldTable arguments);
 
 /// Whether a queue with only these former arguments would accept the declaration.
-bool matches_former(const QueueDef& queue, const FormerArguments& former, const QueueDef& requested,
-                    const ClusterDef& cluster);
+bool matches_former(const QueueDef& queue, const FormerArguments& former, const QueueDef& requested);
 
 /// The former arguments without which the declaration would fail, or null.
-const FormerArguments* find_used_former(const QueueDef& queue, const QueueDef& requested,
-                                        const ClusterDef& cluster);
+const FormerArguments* find_used_former(const QueueDef& queue, const QueueDef& requested);
 
 /// True when the declare must be refused with 405: the queue is another connection's, or the exclusive
 /// bit differs.

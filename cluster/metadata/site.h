@@ -1,6 +1,6 @@
 #pragma once
 // The role of a cluster towards another cluster: primary or standby. It is part of the cluster's
-// row, and stays at its default until the feature flag `standby` is enabled.
+// row, and stays at its default until the cluster has a standby or a primary.
 
 #include <cstdint>
 #include <string>

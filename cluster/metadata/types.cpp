@@ -1,13 +1,6 @@
 #include "cluster/metadata/types.h"
 
-#include "base/feature_list.h"
-
 namespace warren::metadata {
-
-CompatLevel highest_level(const ClusterDef& cluster) {
-  if (!has_feature(cluster.flags, Feature::compat_level)) return CompatLevel::v3_10;
-  return has_feature(cluster.flags, Feature::compat_level_4_3) ? CompatLevel::v4_3 : CompatLevel::v4_2;
-}
 
 const char* queue_type_name(QueueType type) {
   switch (type) {

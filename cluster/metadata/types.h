@@ -182,7 +182,7 @@ CompatLevel highest_level(const ClusterDef& cluster);
 
 /// A new queue has the level that its declaration asks for, or the cluster's if that is higher.
 inline CompatLevel level_of_new_queue(CompatLevel asked, const ClusterDef& cluster) {
-  return std::min(std::max(asked, cluster.level), highest_level(cluster));
+  return std::max(asked, cluster.level);
 }
 
 /// Runtime parameter; global when vhost and component are "".

@@ -19,7 +19,7 @@ inline constexpr std::uint64_t kUncheckedToken = 1;
 
 using Members = std::map<std::uint64_t, MemberDef>;
 
-/// Records a data node as out of sync, or as in sync again. Requires: the feature flag `witness`.
+/// Records a data node as out of sync, or as in sync again.
 struct MarkMember {
   std::uint64_t member{0};
   std::uint64_t by{0};  ///< the other data node, which proposes the command

@@ -21,9 +21,4 @@ inline constexpr std::array<std::string_view, 7> kVhostLimitNames{
 inline constexpr std::array<std::string_view, 4> kUserLimitNames{
     kMaxConnections, kMaxChannels, kMaxPublishRate, kMaxPublishByteRate};
 
-/// Whether the limit is one that members of earlier releases would not enforce.
-constexpr bool needs_quotas_flag(std::string_view limit) {
-  return limit != kMaxConnections && limit != kMaxChannels && limit != kMaxQueues;
-}
-
 }  // namespace warren::access

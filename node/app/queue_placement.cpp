@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "base/json_text.h"
 #include "cluster/membership/majority.h"
 #include "cluster/membership/node_tags.h"
@@ -185,14 +184,8 @@ queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) co
   return plan;
 }
 
-/// Whether this queue is to be replicated, which requires that all members support replication of
-/// its type.
 bool QueuePlacement::has_copies(const metadata::QueueDef& def) const {
-  const Feature flag = def.type == metadata::QueueType::quorum ? Feature::replicated_queues
-                       : def.type == metadata::QueueType::stream
-                           ? Feature::replicated_streams
-                           : Feature::replicated_classic_queues;
-  return def.durable && !def.exclusive && links_.broker.catalogue().has_flag(flag);
+  return def.durable && !def.exclusive;
 }
 
 /// A durable queue has copies on its home and on other disc nodes.
@@ -245,10 +238,6 @@ void QueuePlacement::warn_of_unknown_tag(const metadata::QueueDef& def) {
 void QueuePlacement::propose(std::vector<metadata::Command> commands,
                              std::function<void(std::vector<Result<void>>)> done,
                              const Requester& requester) {
-  for (const auto& command : commands)
-    if (const auto* policy = std::get_if<metadata::PutPolicy>(&command))
-      if (auto known = broker::check_policy_flags(policy->def, links_.broker.catalogue()); !known)
-        return done(std::vector<Result<void>>(commands.size(), known));
   // Queues whose declaration is in flight count as placed. Otherwise a burst of declarations would
   // all go to one node.
   std::map<std::uint64_t, std::size_t> placed;

@@ -7,7 +7,6 @@
 #include <ctime>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "base/json_text.h"
 #include "node/clients/transaction_commit.h"
 
@@ -115,8 +114,7 @@ bool ShovelRun::can_commit_moves(const std::string& queue) const {
   const auto& catalogue = shared_.broker.catalogue();
   const shovel::Uri& from = shovel_->uri_of(End::source);
   const shovel::Uri& to = shovel_->uri_of(End::destination);
-  if (!from.is_here() || !to.is_here() || !catalogue.has_flag(Feature::atomic_transfers))
-    return false;
+  if (!from.is_here() || !to.is_here()) return false;
   const auto takes_part = [](const metadata::QueueDef* def) {
     return def != nullptr && broker::AtomicCommit::takes_part(*def);
   };

@@ -3,7 +3,6 @@
 #include <utility>
 #include <variant>
 
-#include "base/feature_list.h"
 #include "node/broker/command_lines.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/turn/fan_outs.h"
@@ -64,8 +63,7 @@ namespace {
 /// A durable queue without a Raft group would forget the id in a restart. A single node loses no
 /// answer, and would only pay for the record.
 bool takes_purge_id(const Broker& broker, const metadata::QueueDef& def) {
-  return broker.catalogue().has_flag(Feature::purge_ids) &&
-         broker.catalogue().members().size() != 1 && (def.moves() || !def.durable);
+  return broker.catalogue().members().size() != 1 && (def.moves() || !def.durable);
 }
 
 void delete_and_audit(Broker& broker, const Actor& actor,

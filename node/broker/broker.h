@@ -116,7 +116,6 @@ struct VhostRuntime : std::enable_shared_from_this<VhostRuntime> {
   /// Lives while the objects get the settings of changed policies; true = another pass must follow.
   std::weak_ptr<bool> policy_pass;
   std::uint64_t site_revision{0};  ///< of the cluster's role, when its queues last got their settings for it
-  bool knows_delays{false};        ///< its queues got their settings with the feature flag `delayed_messages`
   std::map<std::string, std::shared_ptr<ExchangeCounts>, std::less<>> exchanges;  ///< those that were published to
   std::shared_ptr<ExchangeCounts> exchange_counts(std::string_view name);
 };

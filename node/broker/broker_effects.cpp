@@ -1,7 +1,6 @@
 // What the catalogue's changes do to the queues and routers of this node.
 
 #include "base/bound.h"
-#include "base/feature_list.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/owners/local_owners.h"
@@ -82,7 +81,6 @@ void Broker::on(const metadata::VhostPut& effect) {
     hooks.alternate_of = [this](const metadata::ExchangeDef& def) { return alternate_for(def); };
     runtime = std::make_shared<VhostRuntime>(std::move(hooks));
     runtime->name = effect.name;
-    runtime->knows_delays = catalogue_.has_flag(Feature::delayed_messages);
   }
   if (const auto* vhost = catalogue_.find_vhost(effect.name)) runtime->tracing = vhost->def.tracing;
   clients_.quotas().limits_changed(LimitScope::vhost, effect.name);
@@ -237,13 +235,11 @@ void Broker::on(const metadata::ParametersChanged&) {}
 void Broker::on(const metadata::MembersChanged&) {
   if (!catalogue_.cluster().name.empty()) options_.cluster_name = catalogue_.cluster().name;
   if (hooks_.members) hooks_.members();
-  holding_.queues_may_be_missing();  // more feature flags may be on
+  holding_.queues_may_be_missing();
   const std::uint64_t revision = catalogue_.cluster().site.revision;  // queues become passive, or active
-  const bool has_delays = catalogue_.has_flag(Feature::delayed_messages);
   for (const auto& [name, runtime] : vhosts_) {
-    if (runtime->site_revision == revision && runtime->knows_delays == has_delays) continue;
+    if (runtime->site_revision == revision) continue;
     runtime->site_revision = revision;
-    runtime->knows_delays = has_delays;
     on(metadata::PoliciesChanged{name});
   }
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/definitions/admission.h"
@@ -22,16 +21,9 @@ namespace warren::broker {
 
 namespace {
 
-/// Returns the command that creates such an exchange's queue. Returns nothing for other exchanges,
-/// and while some member might not understand the queue.
-std::optional<metadata::Command> delay_for(const metadata::ExchangeDef& exchange,
-                                           const metadata::Catalogue& catalogue) {
-  const routing::Holding holding = routing::holding_of(exchange);
-  if (!holding.any()) return std::nullopt;
-  if (holding.delays && !catalogue.has_flag(Feature::delayed_messages)) return std::nullopt;
-  if (holding.deduplicates && !catalogue.has_flag(Feature::message_deduplication))
-    return std::nullopt;
-  if (holding.by_argument && !catalogue.has_flag(Feature::extended_arguments)) return std::nullopt;
+/// Returns the command that creates such an exchange's queue, and nothing for other exchanges.
+std::optional<metadata::Command> delay_for(const metadata::ExchangeDef& exchange) {
+  if (!routing::holding_of(exchange).any()) return std::nullopt;
   metadata::QueueDef def;
   def.vhost = exchange.vhost;
   def.name = exchange.name;
@@ -67,7 +59,7 @@ HoldingExchanges::HoldingExchanges(Broker& broker, BrokerEnv& env) : broker_(bro
 void HoldingExchanges::add_queues(std::vector<metadata::Command>& commands) const {
   for (std::size_t i = 0; i < commands.size(); ++i) {
     const auto* declare = std::get_if<metadata::DeclareExchange>(&commands[i]);
-    auto delay = declare != nullptr ? delay_for(declare->def, broker_.catalogue()) : std::nullopt;
+    auto delay = declare != nullptr ? delay_for(declare->def) : std::nullopt;
     if (delay)
       commands.insert(commands.begin() + static_cast<std::ptrdiff_t>(++i), std::move(*delay));
   }
@@ -83,7 +75,7 @@ void HoldingExchanges::declare_missing_queues() {
         const bool more =
             walk.some(broker_.catalogue(), &metadata::Vhost::exchanges, kAtOnce,
                       [&](const auto&, const auto& def) {
-                        auto delay = delay_for(def, broker_.catalogue());
+                        auto delay = delay_for(def);
                         if (delay && broker_.catalogue().find_delay(def.vhost, def.name) == nullptr)
                           commands.push_back(std::move(*delay));
                       });
@@ -153,7 +145,7 @@ Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position 
                       routing::mqtt_topic_of(message, message.routing_key()));
   const auto source = broker_.queues().queue(delay.uid);
   if (TargetLines* const lines = source ? target_lines_of(*source) : nullptr) {
-    if (broker_.catalogue().has_flag(Feature::stored_keys)) lines->enable_stored_routes();
+    lines->enable_stored_routes();
     add_awaited_queues(*lines, position, uids);
   }
   for (const auto uid : uids)

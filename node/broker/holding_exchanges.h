@@ -24,7 +24,7 @@ class HoldingExchanges {
 
   /// Inserts the declaration of its queue behind the declaration of each such exchange.
   void add_queues(std::vector<metadata::Command>& commands) const;
-  /// An exchange may lack its queue: the queue was deleted, or another feature flag is on.
+  /// An exchange may lack its queue: the queue was deleted, or the members have changed.
   void queues_may_be_missing() { may_be_missing_ = true; }
   /// Declares the queues that exchanges lack. An exchange of an earlier release has none, and the
   /// only copy of a queue may have been on a node that left.

@@ -3,7 +3,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "cluster/metadata/inert.h"
 #include "node/broker/broker.h"
 #include "node/broker/oversight/queue_protection.h"
@@ -38,13 +37,7 @@ QueueSettings active_settings(const metadata::Catalogue& catalogue, const metada
   if (settings.expires_ms && protecting_policy(def, policies) != nullptr)
     settings.expires_ms =
         ends_with_session(def, catalogue) ? std::nullopt : effective_settings(def, {}).expires_ms;
-  settings.deduplicates =
-      settings.deduplicates && catalogue.has_flag(Feature::message_deduplication);
-  if (!catalogue.has_flag(Feature::deduplication_window)) settings.deduplication_window_ms = 0;
-  // An older member could read neither the time of a retry nor the mark of a dead letter.
-  if (!catalogue.has_flag(Feature::delayed_messages)) settings.retry.reset();
-  settings.marks_dead =
-      settings.dead_letter_exchange && catalogue.has_flag(Feature::delayed_messages);
+  settings.marks_dead = settings.dead_letter_exchange.has_value();
   return settings;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// The settings that a queue obeys in this cluster. They follow from its arguments and policies, the
-// feature flags, and the role of the cluster. Pure.
+// The settings that a queue obeys in this cluster. They follow from its arguments and policies, and
+// from the role of the cluster. Pure.
 
 #include "base/clock.h"
 #include "node/broker/policies/policy.h"

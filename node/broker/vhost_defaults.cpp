@@ -9,7 +9,6 @@
 
 #include "node/access/passwords.h"
 #include "node/broker/broker.h"
-#include "node/broker/definitions/admission.h"
 #include "node/broker/policies/policy_definition.h"
 
 namespace warren::broker {
@@ -30,8 +29,6 @@ Result<void> add_default_policies(Broker& broker, const std::string& vhost,
     if (valid) valid = validate_policy(policy);
     if (!valid)
       return invalid_vhost_default("default_policies.operator", policy.name, valid.error());
-    if (auto known = check_policy_flags(policy, broker.catalogue()); !known)
-      return invalid_vhost_default("default_policies.operator", policy.name, known.error());
     out.emplace_back(metadata::PutPolicy{std::move(policy)});
   }
   return {};
@@ -71,10 +68,6 @@ Result<void> add_vhost_defaults(Broker& broker, std::vector<metadata::Command>& 
   const access::Restrictions& settings = broker.options().access.restrictions;
   const metadata::Catalogue& catalogue = broker.catalogue();
   settings.add_default_limits(commands, catalogue, broker.access().patterns());
-  if (!settings.default_vhost_limits.empty())  // they may need a feature flag
-    for (const metadata::Command& command : commands)
-      if (std::holds_alternative<metadata::PutVhost>(command))
-        if (auto admitted = check_admission(command, catalogue); !admitted) return admitted;
   if (settings.default_users.empty() && settings.default_policies.empty()) return {};
   const auto creates_vhost = [&catalogue](const metadata::Command& command) {
     const auto* put = std::get_if<metadata::PutVhost>(&command);

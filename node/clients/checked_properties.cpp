@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "base/feature_list.h"
 #include "node/broker/policies/policy_definition.h"
 
 namespace warren::broker {
@@ -14,7 +13,7 @@ namespace {
 
 /// Returns whether the message must be on all discs, not only on a majority, before it is
 /// confirmed.
-Result<bool> wants_all_copies(const Broker& broker, std::string_view headers) {
+Result<bool> wants_all_copies(std::string_view headers) {
   amqp::RawPair pair;
   while (amqp::take_pair(headers, pair) && pair.name != "x-confirm-after") {
   }
@@ -23,12 +22,7 @@ Result<bool> wants_all_copies(const Broker& broker, std::string_view headers) {
     return make_error(Errc::invalid_argument,
                       fmt::format("invalid x-confirm-after: one of {} is expected",
                                   fmt::join(kConfirmClasses, ", ")));
-  if (said != "all-disc") return false;
-  if (!broker.catalogue().has_flag(Feature::replicated_classic_queues))
-    return make_error(
-        Errc::invalid_argument,
-        "x-confirm-after 'all-disc' needs the feature flag replicated_classic_queues");
-  return true;
+  return said == "all-disc";
 }
 
 }  // namespace
@@ -51,7 +45,7 @@ Result<void> CheckedProperties::check(const Caller& caller, std::string_view pro
   flags_ = static_cast<std::uint8_t>((scan.persistent() ? kPersistent : 0) |
                                      (scan.has_headers ? kHasHeaders : 0));
   if (scan.has_confirm_after) {
-    const auto all_copies = wants_all_copies(caller.broker(), scan.headers);
+    const auto all_copies = wants_all_copies(scan.headers);
     if (!all_copies) return all_copies.error();
     if (*all_copies) flags_ |= kAllCopies;
   }

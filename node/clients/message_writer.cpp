@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/bound.h"
-#include "base/feature_list.h"
 #include "base/memory/free_pages.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
@@ -25,9 +24,9 @@ namespace {
 constexpr Bound<std::size_t> kManyQueues{"many queues", 64, 2};
 
 /// Whether the logs of several queues share records of this total size instead of copying them.
-bool is_shared(const Broker& broker, std::size_t bytes) {
+bool is_shared(std::size_t bytes) {
   constexpr std::size_t kSharedFrom = 2048;
-  return bytes >= kSharedFrom && broker.catalogue().has_flag(Feature::shared_bodies);
+  return bytes >= kSharedFrom;
 }
 
 /// A batch becomes one log entry, which stays on disc as long as any of its messages. Messages of
@@ -91,10 +90,6 @@ Result<void> MessageWriter::begin_changed(std::string_view props, const NativeSe
   const Broker& broker = caller_.broker();
   const amqp::PropertiesScan& scan = checked_.scan();
   if (native != nullptr) {
-    if (!broker.catalogue().has_flag(Feature::native_messages))
-      return make_error(Errc::unsupported,
-                        fmt::format("messages of this protocol need the feature flag {}",
-                                    feature_name(Feature::native_messages)));
     if (native->bytes.size() > broker.options().max_message_size - open_.body_size)
       return make_error(Errc::invalid_argument,
                         "the message with its properties is larger than configured max size");
@@ -363,7 +358,7 @@ void MessageWriter::publish_kept(KeptPublishes& messages,
     if (!are_stored) set_arrival(batch_->block->data() + open_.offset, arrival);
     if (hand_over(own_route_) == Outcome::returned) returned(finished());
     const std::size_t queues = std::max<std::size_t>(own_route_.targets.size(), 1);
-    bytes += is_shared(caller_.broker(), size) ? size : size * queues;
+    bytes += is_shared(size) ? size : size * queues;
     copies += queues;
     messages.pop_front();
   }
@@ -428,8 +423,7 @@ void MessageWriter::flush_batch() {
     client->memory.transactions.has_published_in_alarm =
         !batch->in_tx && caller_.broker().alarms().any();
   if (used > kBlockMax || batch->in_tx || caller_.connection() == nullptr) flow.count_bytes(used);
-  if (const std::size_t each = used / batch->count;
-      logged > batch->count && !is_shared(caller_.broker(), each)) {
+  if (const std::size_t each = used / batch->count; logged > batch->count && !is_shared(each)) {
     flow.count_bytes((logged - batch->count) * each);
     cost.add_bytes((logged - batch->count) * each);
   }

@@ -131,8 +131,7 @@ class MessageWriter final {
 
   /// `props` are encoded as in AMQP 0-9-1. Requires: has_route().
   /// Errors: corruption: malformed properties; invalid_argument: a size or a property is refused;
-  /// unsupported: `native` needs a feature flag; those of may_publish() for CC and BCC;
-  /// Caller::held_error.
+  /// those of may_publish() for CC and BCC; Caller::held_error.
   Result<void> begin(std::string_view props, std::uint64_t body_size,
                      const NativeSection* native = nullptr);
   /// True between begin() and finish() or keep().

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/feature_list.h"
 #include "base/text.h"
 #include "cluster/metadata/session_queues.h"
 #include "node/broker/obeyed_settings.h"
@@ -57,7 +56,7 @@ bool PublisherOrder::may_publisher_have_moved() const {
 
 std::uint32_t PublisherOrder::current_tag() {
   if (tag != 0 && !is_exempt_) return tag;
-  if (connection_ == 0 || !broker_.catalogue().has_flag(Feature::deduplication_window)) return 0;
+  if (connection_ == 0) return 0;
   if (is_exempt_) return kExemptTag;
   const std::uint64_t node =
       routing::stable_mix(broker_.options().self) + broker_.pipes().incarnation();

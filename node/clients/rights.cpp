@@ -5,7 +5,6 @@
 #include <string>
 
 #include "base/error_cause.h"
-#include "base/feature_list.h"
 #include "cluster/metadata/equivalence.h"
 #include "cluster/metadata/sweep.h"
 #include "node/broker/policies/argument_limit.h"
@@ -39,7 +38,6 @@ Error reserved(const char* kind, std::string_view name) {
 /// A node without a lease on its metadata cannot tell whether a declaration's arguments are wrong.
 bool may_have_missed_alteration(Broker& broker, const metadata::QueueDef& queue) {
   return !queue.exclusive && !queue.own && queue.type != metadata::QueueType::stream &&
-         broker.catalogue().has_flag(Feature::altered_queues) &&
          !broker.env().freshness().is_current;
 }
 
@@ -126,9 +124,7 @@ Result<bool> may_declare_exchange(Broker& broker, const Asker& asker,
   auto configure = broker.access().require(asker.who, def.vhost, Permission::configure,
                                            ResourceKind::exchange, def.name);
   if (!configure) return configure.error();
-  if (auto known = routing::check_exchange_type(def.type, broker.catalogue().cluster().flags);
-      !known)
-    return known.error();
+  if (auto known = routing::check_exchange_type(def.type); !known) return known.error();
   const auto* existing = broker.catalogue().find_exchange(def.vhost, def.name);
   const FieldTable* stored = existing == nullptr ? nullptr : &existing->arguments;
   if (auto few = check_argument_count(def.arguments, stored); !few) return few.error();
@@ -172,11 +168,10 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
   if (auto few = check_argument_count(def.arguments, stored); !few) return few.error();
   if (existing && find_stranded_queue(broker, def) == nullptr) {
     if (auto usable = at_hand(broker, asker, *existing, true); !usable) return usable.error();
-    const metadata::ClusterDef& cluster = broker.catalogue().cluster();
-    auto same = check_equivalence(existing->def(), def, cluster);
+    auto same = check_equivalence(existing->def(), def);
     const bool is_relaxed = !same && broker.options().relaxed_redeclaration;
     if (is_relaxed)
-      same = check_equivalence(existing->def(), relaxed_declaration(existing->def(), def), cluster);
+      same = check_equivalence(existing->def(), relaxed_declaration(existing->def(), def));
     if (!same && asker.is_application && may_have_missed_alteration(broker, existing->def()))
       return make_error(
           Errc::unavailable,
@@ -193,8 +188,6 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
     return existing;
   }
   if (auto valid = validate_queue_arguments(def); !valid) return valid.error();
-  if (auto made = check_type_available(def, broker.catalogue().cluster()); !made)
-    return made.error();
   if (!def.arguments.empty())
     if (auto fits = check_grouping_with_policies(def, broker.policies_for(def)); !fits)
       return fits.error();

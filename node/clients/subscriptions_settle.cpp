@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "node/clients/subscriptions.h"
 #include "node/queues/stream/stream_start.h"
 
@@ -13,23 +12,20 @@ namespace warren::broker {
 namespace {
 
 /// Below level 4.3, only quorum queues count failed deliveries and add headers, and only if the
-/// protocol reports those at every level. Earlier releases do neither.
-bool tells_failures(const metadata::QueueDef& def, const Broker& broker,
-                    bool fails_at_every_level) {
+/// protocol reports those at every level.
+bool tells_failures(const metadata::QueueDef& def, bool fails_at_every_level) {
   return (def.level >= metadata::CompatLevel::v4_3 && !is_stream(def)) ||
-         (def.type == metadata::QueueType::quorum && fails_at_every_level &&
-          broker.catalogue().has_flag(Feature::compat_level));
+         (def.type == metadata::QueueType::quorum && fails_at_every_level);
 }
 
 Settle without_failure(Settle how) { return is_rejection(how) ? Settle::reject : Settle::requeue; }
 
-void settle_in(QueueEndpoint& queue, const Broker& broker, HolderId holder,
-               std::span<const Position> positions, Settle how, std::string_view headers,
-               bool fails_at_every_level) {
+void settle_in(QueueEndpoint& queue, HolderId holder, std::span<const Position> positions,
+               Settle how, std::string_view headers, bool fails_at_every_level) {
   const bool failed = how == Settle::failed || how == Settle::failed_reject;
   if (!failed && headers.empty()) return queue.settle(holder, positions, how);
   const metadata::QueueDef& def = queue.def();
-  if (!tells_failures(def, broker, fails_at_every_level))
+  if (!tells_failures(def, fails_at_every_level))
     return queue.settle(holder, positions, without_failure(how));
   queue.settle(holder, positions, how, def.type == metadata::QueueType::quorum ? headers : "");
 }
@@ -37,9 +33,8 @@ void settle_in(QueueEndpoint& queue, const Broker& broker, HolderId holder,
 }  // namespace
 
 Settle Subscriptions::settlement_in(const metadata::QueueDef& def, Settle how) const {
-  return how == Settle::ack || tells_failures(def, caller_.broker(), fails_at_every_level_)
-             ? how
-             : without_failure(how);
+  return how == Settle::ack || tells_failures(def, fails_at_every_level_) ? how
+                                                                          : without_failure(how);
 }
 
 bool Subscriptions::settle(std::uint64_t tag, bool multiple, Settle how) {
@@ -184,8 +179,7 @@ void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, s
     if (queue != nullptr && how == Settle::ack)
       caller_.count_delivery(queue->def().type, &MessageCounts::ack, run.size());
     if (queue != nullptr)
-      settle_in(*queue, caller_.broker(), holder, {run.data(), run.size()}, how, headers,
-                fails_at_every_level_);
+      settle_in(*queue, holder, {run.data(), run.size()}, how, headers, fails_at_every_level_);
     run.clear();
   };
   for (std::size_t i = from; i < to; ++i) {

@@ -43,8 +43,7 @@ void remember_declaration(const Caller& caller, const metadata::QueueDef& queue,
                           const metadata::QueueDef& requested) {
   ClientSession* connection = caller.connection();
   if (connection == nullptr || requested.exclusive) return;
-  const auto accepted =
-      accepted_declaration(queue, requested, caller.broker().catalogue().cluster());
+  const auto accepted = accepted_declaration(queue, requested);
   if (connection->declarations().note(requested.name, accepted))
     count_objects(*connection, RecentDeclarations::kEntryCost);
 }
@@ -152,8 +151,7 @@ void Topology::declare_exchange(const metadata::ExchangeDef& def, const Done<boo
   if (!exists) return fail_or_retry(exists.error(), operation, done, again);
   if (*exists) return done(false);
   metadata::DeclareExchange declare{def};
-  declare.def.hash_algorithm =
-      routing::new_hash_algorithm(def, caller_.broker().catalogue().cluster().flags);
+  declare.def.hash_algorithm = routing::new_hash_algorithm(def);
   apply(declare, operation, as_made(done), again);
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "node/broker/fairness/fair_admission.h"
 #include "node/broker/obeyed_settings.h"
 
@@ -78,9 +77,7 @@ void TransactionCommit::go_on() {
 // ---- an atomic commit ---------------------------------------------------------------------------
 
 void TransactionCommit::prepare_atomic() {
-  Broker& broker = links_.caller.broker();
-  if (!broker.catalogue().has_flag(Feature::atomic_transfers)) return;
-  atomic_ = make_atomic_commit(broker);
+  atomic_ = make_atomic_commit(links_.caller.broker());
   if (!(attached_ ? take_attached() : take_settlements())) atomic_.reset();
 }
 

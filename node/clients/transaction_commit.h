@@ -116,7 +116,6 @@ constexpr bool is_refusal(TransactionCommit::Outcome outcome) {
 /// The explanation of a failure for the client.
 const char* failure_text(TransactionCommit::Outcome outcome);
 
-/// Requires: the feature flag atomic_transfers.
 std::shared_ptr<AtomicCommit> make_atomic_commit(Broker& broker);
 
 }  // namespace warren::broker

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/majority.h"
 #include "cluster/transport/calls/call_args.h"
@@ -211,8 +210,6 @@ Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::s
   if (def == nullptr || member == nullptr || std::ranges::count(def->leaving, member->id) == 0 ||
       !answers(member->id))
     return Leaving::over;
-  // A leader of the first release keeps its own copy for as long as it leads.
-  if (!call.broker().catalogue().has_flag(Feature::replicated_classic_queues)) return Leaving::over;
   const raft::Core* core = call.app->group()->replica().core(uid);
   const membership::Standings& standings = call.app->group()->standings();
   const auto rests = [&](std::uint64_t id) {

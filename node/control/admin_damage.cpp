@@ -10,7 +10,6 @@
 
 #include "base/bytes.h"
 #include "base/error_cause.h"
-#include "base/feature_list.h"
 #include "base/text.h"
 #include "node/app/app.h"
 #include "node/app/data_repair.h"
@@ -203,11 +202,6 @@ void scrub_now(AdminCall& call) {
 
 std::string obstacle_text(const AdminCall& call, const RepairPlan& plan) {
   if (plan.silent.empty()) return plan.obstacle;
-  if (!call.broker().catalogue().has_flag(Feature::copy_repair))
-    return fmt::format(
-        "the other copies are not asked for these messages until 'rabbitmqctl enable_feature_flag "
-        "{}' has been run",
-        feature_name(Feature::copy_repair));
   std::vector<std::string> names;
   for (const raft::NodeId node : plan.silent)
     if (const auto* member = call.broker().catalogue().find_member(node.value))

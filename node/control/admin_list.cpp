@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/error_cause.h"
-#include "base/feature_list.h"
 #include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/walk.h"
 #include "node/broker/attribution.h"
@@ -164,9 +163,7 @@ void pause_queue(AdminCall& call) {
   if (!queue)
     return call.sink->fail(Errc::not_found,
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
-  const bool lasts =
-      queue->def().moves() && call.broker().catalogue().has_flag(Feature::paused_queues);
-  if (lasts)
+  if (queue->def().moves())
     return call.broker().apply(
         metadata::PauseQueue{queue->def().uid, paused},
         [sink = call.sink](const Result<void>& result) {
@@ -181,9 +178,8 @@ void pause_queue(AdminCall& call) {
     json::object answer;
     if (paused && queue->def().durable && !queue->def().exclusive)
       answer["warnings"] = json::array{
-          "the pause ends when the queue's leader or copies change, or its node restarts: the "
-          "feature flag "
-          "paused_queues or replicated_classic_queues is not enabled"};
+          "the pause ends when the queue's node restarts, because the queue still has the storage "
+          "format of a release without replicated classic queues"};
     call.sink->done(answer);
   });
 }

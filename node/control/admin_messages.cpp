@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include "base/feature_list.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/control/admin.h"
@@ -97,8 +96,7 @@ class Move final : public QueueWork {
     const auto now = static_cast<std::uint64_t>(call_.broker().wall_ms());
     batch->block = broker::copy_record(delivery.message, {.timestamp_ms = now});
     batch->count = 1;
-    if (call_.broker().catalogue().has_flag(Feature::deduplication_window))
-      batch->publisher_tag = broker::kExemptTag;
+    batch->publisher_tag = broker::kExemptTag;
     const broker::RecordRef record{0, 0};
     ++under_way_;
     batch->expect();
@@ -172,8 +170,7 @@ void at_home(AdminCall& call, const char* method,
   here(*def);
 }
 
-/// `search_messages` is the same method under a name that the leader of an earlier release refuses,
-/// for the arguments that such a leader would ignore.
+/// `search_messages` is the same method under the name that release 0.8.0 uses for some arguments.
 void list_messages_as(const char* method, AdminCall& call) {
   constexpr Millis kLargestBodyMs = 10'000;
   const auto list = [&](const metadata::QueueDef& def) { list_messages_here(call, def); };

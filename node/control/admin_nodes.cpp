@@ -30,11 +30,10 @@ namespace json = boost::json;
 namespace {
 
 /// The exchange types that can be declared, for menus in pages and tools.
-json::array exchange_types(const broker::Broker& broker) {
+json::array exchange_types() {
   json::array out;
   for (const auto& [name, description] : broker::routing::exchange_types())
-    if (broker::routing::check_exchange_type(name, broker.catalogue().cluster().flags))
-      out.push_back(json::object{{"name", name}, {"description", description}, {"enabled", true}});
+    out.push_back(json::object{{"name", name}, {"description", description}, {"enabled", true}});
   return out;
 }
 
@@ -163,7 +162,7 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
       {"net_ticktime", settings.cluster.net_ticktime_ms / 1000},
       {"enabled_plugins", strings_json(node.running_plugins())},
       {"applications", applications(node)},
-      {"exchange_types", exchange_types(call.broker())},
+      {"exchange_types", exchange_types()},
       {"auth_mechanisms", mechanisms(call.broker())},
       {"log_files", strings_json(node.log().places())},
       {"db_dir", settings.data_dir},

@@ -1,5 +1,10 @@
 // Policies, operator policies, runtime parameters and definitions.
 
+#include <fmt/format.h>
+#include <sys/random.h>
+
+#include <deque>
+
 #include "base/encoding.h"
 #include "base/json_limits.h"
 #include "base/json_text.h"
@@ -9,22 +14,16 @@
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
-#include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/federation_checks.h"
+#include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/queue_limits.h"
-#include "node/broker/policies/policy_definition.h"
 #include "node/broker/definitions/without_effect.h"
+#include "node/broker/policies/policy_definition.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/policies/policy_effects.h"
 #include "node/control/views/order_warnings.h"
 #include "node/control/zone_report.h"
-
-#include <sys/random.h>
-
-#include <deque>
-
-#include <fmt/format.h>
 
 namespace warren::server {
 
@@ -32,7 +31,8 @@ namespace json = boost::json;
 
 namespace {
 
-/// The answer to a change that is made. What of it has no effect the caller hears, and the log has it.
+/// The answer to a change that is made. What of it has no effect the caller hears, and the log has
+/// it.
 json::object made(Node& node, const std::vector<std::string>& without_effect) {
   if (without_effect.empty()) return {};
   for (const auto& line : without_effect) node.log().warning(LogArea::general, "{}", line);
@@ -43,29 +43,33 @@ json::object made(Node& node, const std::vector<std::string>& without_effect) {
 std::optional<std::string> grouping_pattern(const metadata::Command& command) {
   const auto* put = std::get_if<metadata::PutPolicy>(&command);
   if (put == nullptr) return std::nullopt;
-  const auto definition = broker::parse_policy_definition(put->def.definition, put->def.is_operator);
+  const auto definition =
+      broker::parse_policy_definition(put->def.definition, put->def.is_operator);
   if (!definition || !definition->contains("group-by")) return std::nullopt;
   return put->def.pattern;
 }
 
 std::vector<std::string> warnings_about(const AdminCall& call, const metadata::Command& command) {
   auto idle = broker::without_effect({&command, 1});
-  for (auto& warning : placement_warnings(call.broker().catalogue(), command)) idle.push_back(std::move(warning));
+  for (auto& warning : placement_warnings(call.broker().catalogue(), command))
+    idle.push_back(std::move(warning));
   return idle;
 }
 
 void apply(AdminCall& call, const metadata::Command& command) {
   const auto survey = call.flag("report") ? begin_policy_survey(call, command) : nullptr;
   broker::apply_as(call.broker(), call.sink->caller().for_events(), command,
-                   [call, survey, pattern = grouping_pattern(command), idle = warnings_about(call, command)](Result<void> result) {
-    if (!result) return call.sink->fail(result.error());
-    const auto answer = [call, survey, idle](std::vector<std::string> warnings) {
-      warnings.insert(warnings.begin(), idle.begin(), idle.end());
-      json::object fields = made(call.node, warnings);
-      survey ? answer_with_policy_effects(call, survey, std::move(fields)) : call.sink->done(fields);
-    };
-    pattern ? find_order_warnings(call, *pattern, answer) : answer({});
-  });
+                   [call, survey, pattern = grouping_pattern(command),
+                    idle = warnings_about(call, command)](Result<void> result) {
+                     if (!result) return call.sink->fail(result.error());
+                     const auto answer = [call, survey, idle](std::vector<std::string> warnings) {
+                       warnings.insert(warnings.begin(), idle.begin(), idle.end());
+                       json::object fields = made(call.node, warnings);
+                       survey ? answer_with_policy_effects(call, survey, std::move(fields))
+                              : call.sink->done(fields);
+                     };
+                     pattern ? find_order_warnings(call, *pattern, answer) : answer({});
+                   });
 }
 
 std::string json_text(AdminCall& call, std::string_view key) {
@@ -74,8 +78,11 @@ std::string json_text(AdminCall& call, std::string_view key) {
 }
 
 json::object policy_row(const metadata::PolicyDef& policy) {
-  return {{"vhost", policy.vhost}, {"name", policy.name}, {"pattern", policy.pattern},
-          {"apply-to", policy.apply_to}, {"definition", warren::json_text(warren::parsed_json(policy.definition))},
+  return {{"vhost", policy.vhost},
+          {"name", policy.name},
+          {"pattern", policy.pattern},
+          {"apply-to", policy.apply_to},
+          {"definition", warren::json_text(warren::parsed_json(policy.definition))},
           {"priority", policy.priority}};
 }
 
@@ -122,15 +129,17 @@ Result<metadata::Command> previewed_command(AdminCall& call) {
   if (change == "set_policy" || change == "set_operator_policy") {
     auto policy = given_policy(call, is_operator);
     if (!policy) return policy.error();
-    if (auto known = broker::check_policy_flags(*policy, catalogue); !known) return known.error();
     return metadata::Command(metadata::PutPolicy{std::move(*policy)});
   }
   if (change != "clear_policy" && change != "clear_operator_policy")
-    return make_error(Errc::invalid_argument, "change must name a method that sets or clears a policy");
+    return make_error(Errc::invalid_argument,
+                      "change must name a method that sets or clears a policy");
   const auto* vhost = catalogue.find_vhost(call.vhost());
-  if (vhost == nullptr || !(is_operator ? vhost->operator_policies : vhost->policies).contains(name))
-    return make_error(Errc::not_found, fmt::format("no {}policy '{}' in vhost '{}'", is_operator ? "operator " : "",
-                                                   name, call.vhost()));
+  if (vhost == nullptr ||
+      !(is_operator ? vhost->operator_policies : vhost->policies).contains(name))
+    return make_error(Errc::not_found,
+                      fmt::format("no {}policy '{}' in vhost '{}'", is_operator ? "operator " : "",
+                                  name, call.vhost()));
   return metadata::Command(metadata::DeletePolicy{call.vhost(), name, is_operator});
 }
 
@@ -138,7 +147,8 @@ void preview_policy(AdminCall& call) {
   const auto command = previewed_command(call);
   if (!command) return call.sink->fail(command.error());
   json::object fields;
-  if (const auto warnings = warnings_about(call, *command); !warnings.empty()) fields["warnings"] = strings_json(warnings);
+  if (const auto warnings = warnings_about(call, *command); !warnings.empty())
+    fields["warnings"] = strings_json(warnings);
   answer_with_policy_effects(call, begin_policy_survey(call, *command), std::move(fields));
 }
 
@@ -148,11 +158,14 @@ void list_policies_that_match(AdminCall& call) {
   const std::string kind = call.text("object_type", "queue");
   std::vector<const metadata::PolicyDef*> hits;
   for (const auto& [key, policy] : vhost->policies) {
-    const bool fits = policy.apply_to == "all" ||
-                      (kind == "exchange" ? policy.apply_to == "exchanges" : policy.apply_to != "exchanges");
-    if (fits && call.broker().access().patterns().matches(policy.pattern, name)) hits.push_back(&policy);
+    const bool fits =
+        policy.apply_to == "all" ||
+        (kind == "exchange" ? policy.apply_to == "exchanges" : policy.apply_to != "exchanges");
+    if (fits && call.broker().access().patterns().matches(policy.pattern, name))
+      hits.push_back(&policy);
   }
-  std::stable_sort(hits.begin(), hits.end(), [](auto* a, auto* b) { return a->priority > b->priority; });
+  std::stable_sort(hits.begin(), hits.end(),
+                   [](auto* a, auto* b) { return a->priority > b->priority; });
   for (const auto* policy : hits) call.sink->row(policy_row(*policy));
   done(call);
 }
@@ -165,30 +178,36 @@ void apply_if(AdminCall& call, const Result<metadata::Command>& command) {
 }
 
 void set_parameter(AdminCall& call) {
-  apply_if(call, broker::put_parameter_command(
-                  call.broker().catalogue(),
-                  {call.vhost(), call.text("component"), call.text("name"), json_text(call, "value")}));
+  apply_if(call, broker::put_parameter_command(call.broker().catalogue(),
+                                               {call.vhost(), call.text("component"),
+                                                call.text("name"), json_text(call, "value")}));
 }
 
 void clear_parameter(AdminCall& call) {
   apply_if(call, broker::delete_parameter_command(call.broker().catalogue(), call.vhost(),
-                                               call.text("component"), call.text("name")));
+                                                  call.text("component"), call.text("name")));
 }
 
-/// Answers the call if it names a control of the balancer. Those have commands of their own, which check the change.
+/// Answers the call if it names a control of the balancer. Those have commands of their own, which
+/// check the change.
 bool refuses_balancing_record(AdminCall& call) {
   const bool is_reserved = metadata::is_balancing_record(call.text("name"));
-  if (is_reserved) call.sink->fail(Errc::invalid_argument, "the name '" + call.text("name") + "' is reserved for balancing");
+  if (is_reserved)
+    call.sink->fail(Errc::invalid_argument,
+                    "the name '" + call.text("name") + "' is reserved for balancing");
   return is_reserved;
 }
 
 void set_global_parameter(AdminCall& call) {
   if (refuses_balancing_record(call)) return;
   const metadata::ParameterDef parameter{"", "", call.text("name"), json_text(call, "value")};
-  call.broker().apply_all(broker::put_global_parameter(parameter), [sink = call.sink](const Result<void>& result) {
-    if (!result) return sink->fail(result.error());
-    sink->done(json::object{});
-  }, call.sink->caller().for_events());
+  call.broker().apply_all(
+      broker::put_global_parameter(parameter),
+      [sink = call.sink](const Result<void>& result) {
+        if (!result) return sink->fail(result.error());
+        sink->done(json::object{});
+      },
+      call.sink->caller().for_events());
 }
 
 void clear_global_parameter(AdminCall& call) {
@@ -203,26 +222,30 @@ void list_parameters(AdminCall& call) {
   done(call);
 }
 
-/// The global parameters that RabbitMQ sets at its start. It shows an empty list where there are no tags.
+/// The global parameters that RabbitMQ sets at its start. It shows an empty list where there are no
+/// tags.
 json::object derived_global_parameters(AdminCall& call) {
   json::object tags;
   for (const auto& [key, value] : call.node.settings().cluster.cluster_tags) tags[key] = value;
   json::object all;
   all["cluster_tags"] = tags.empty() ? json::value(json::array()) : json::value(tags);
-  all["internal_cluster_id"] = "rabbitmq-cluster-id-" + to_base64url(call.broker().catalogue().cluster().id);
+  all["internal_cluster_id"] =
+      "rabbitmq-cluster-id-" + to_base64url(call.broker().catalogue().cluster().id);
   return all;
 }
 
 void list_global_parameters(AdminCall& call) {
-  call.sink->row({{"name", "cluster_name"}, {"value", json::serialize(json::value(call.broker().options().cluster_name))}});
+  call.sink->row({{"name", "cluster_name"},
+                  {"value", json::serialize(json::value(call.broker().options().cluster_name))}});
   json::object derived = derived_global_parameters(call);
   for (const auto& p : call.broker().catalogue().parameters())
-    if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name" && !broker::is_migration_record(p.name) &&
-        !metadata::is_balancing_record(p.name)) {
+    if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name" &&
+        !broker::is_migration_record(p.name) && !metadata::is_balancing_record(p.name)) {
       call.sink->row({{"name", p.name}, {"value", p.value}});
       derived.erase(p.name);
     }
-  for (const auto& p : derived) call.sink->row({{"name", p.key()}, {"value", json::serialize(p.value())}});
+  for (const auto& p : derived)
+    call.sink->row({{"name", p.key()}, {"value", json::serialize(p.value())}});
   done(call);
 }
 
@@ -247,7 +270,8 @@ void import_packed(const AdminCall& asked, const std::shared_ptr<const json::str
   constexpr std::size_t kMost = 512 << 20;
   json::object options;
   for (const char* key : {"into_vhost", "as_user"}) options[key] = asked.text(key);
-  for (const char* key : {"dry_run", "report", "with_limits", "skip_if_unchanged", "restore"}) options[key] = asked.flag(key);
+  for (const char* key : {"dry_run", "report", "with_limits", "skip_if_unchanged", "restore"})
+    options[key] = asked.flag(key);
   const AdminCall call{asked.node, asked.app, std::move(options), asked.sink};
   asked.node.loop().background().run([call, packed] {
     auto text = std::make_shared<Result<std::string>>(transport::unpack_text(*packed, kMost));
@@ -260,11 +284,14 @@ void import_packed(const AdminCall& asked, const std::shared_ptr<const json::str
 }
 
 void import_all(AdminCall& call) {
-  if (auto* packed = call.args.if_contains("packed_definitions"); packed != nullptr && packed->is_string())
-    return import_packed(call, std::make_shared<const json::string>(std::move(packed->get_string())));
+  if (auto* packed = call.args.if_contains("packed_definitions");
+      packed != nullptr && packed->is_string())
+    return import_packed(call,
+                         std::make_shared<const json::string>(std::move(packed->get_string())));
   // A text is the document as somebody wrote it; anything else is the document itself.
   auto* given = call.args.if_contains("definitions");
-  auto document = std::make_shared<json::value>(given == nullptr ? json::value() : std::move(*given));
+  auto document =
+      std::make_shared<json::value>(given == nullptr ? json::value() : std::move(*given));
   import_definitions(call, [document] {
     return document->is_string() ? std::string(document->get_string()) : json::serialize(*document);
   });
@@ -285,8 +312,8 @@ Result<metadata::Catalogue> catalogue_of(const CopiedRows& pieces) {
 
 constexpr std::size_t kChangesShown = 1'000;
 
-json::object preview(const Result<std::vector<metadata::Command>>& commands, const Result<metadata::Catalogue>& catalogue,
-                     bool with_limits) {
+json::object preview(const Result<std::vector<metadata::Command>>& commands,
+                     const Result<metadata::Catalogue>& catalogue, bool with_limits) {
   if (!commands) return {{"ok", false}, {"fault", commands.error().text}};
   json::object out = broker::preview_changes(*commands, *catalogue, kChangesShown);
   out["ok"] = true;
@@ -294,15 +321,19 @@ json::object preview(const Result<std::vector<metadata::Command>>& commands, con
   return out;
 }
 
-/// Refuses a document whose values, and the objects that are made of them, would not fit into the memory budget.
+/// Refuses a document whose values, and the objects that are made of them, would not fit into the
+/// memory budget.
 Result<std::vector<metadata::Command>> import_within(std::uint64_t budget, std::string_view text,
                                                      const metadata::Catalogue& catalogue,
                                                      const broker::ImportOptions& options) {
   constexpr std::uint64_t kBytesPerValue = 300;
   if (const std::uint64_t most = budget / kBytesPerValue; has_more_json_values(text, most))
-    return make_error(Errc::invalid_argument,
-                      fmt::format("the node has no memory for definitions with more than {} JSON values; import them "
-                                  "in parts, or raise its memory limit", most));
+    return make_error(
+        Errc::invalid_argument,
+        fmt::format(
+            "the node has no memory for definitions with more than {} JSON values; import them "
+            "in parts, or raise its memory limit",
+            most));
   return broker::import_definitions(text, catalogue, options);
 }
 
@@ -320,24 +351,30 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
   if (call.flag("skip_if_unchanged")) options.source = "import_definitions";
   options.random = [](std::span<std::uint8_t> into) {
     for (std::size_t got = 0; got < into.size();)
-      if (const ssize_t n = getrandom(into.data() + got, into.size() - got, 0); n > 0) got += static_cast<std::size_t>(n);
+      if (const ssize_t n = getrandom(into.data() + got, into.size() - got, 0); n > 0)
+        got += static_cast<std::size_t>(n);
   };
-  // Reading a large document and trying it takes seconds: on a copy of the catalogue, and beside the loop.
+  // Reading a large document and trying it takes seconds: on a copy of the catalogue, and beside
+  // the loop.
   struct Copy {
     explicit Copy(const metadata::Catalogue& catalogue) : walk(catalogue) {}
     metadata::RowWalk walk;
     CopiedRows rows;
   };
   const AdminCall answer{call.node, call.app, {}, call.sink};
-  auto begin = [call = answer, options, dry_run = call.flag("dry_run"), with_limits = call.flag("with_limits"),
-                reports = call.flag("report") || call.flag("dry_run"), text = std::move(text)](CopiedRows rows) {
-    call.node.loop().background().run([call, options, dry_run, with_limits, reports, text, rows = std::move(rows),
+  auto begin = [call = answer, options, dry_run = call.flag("dry_run"),
+                with_limits = call.flag("with_limits"),
+                reports = call.flag("report") || call.flag("dry_run"),
+                text = std::move(text)](CopiedRows rows) {
+    call.node.loop().background().run([call, options, dry_run, with_limits, reports, text,
+                                       rows = std::move(rows),
                                        timeout = call.broker().options().consumer_timeout_ms,
                                        budget = call.broker().memory().budget()] {
       using Commands = Result<std::vector<metadata::Command>>;
       const auto catalogue = catalogue_of(rows);
-      const auto commands = std::make_shared<Commands>(
-          catalogue ? import_within(budget, text(), *catalogue, options) : Commands(catalogue.error()));
+      const auto commands =
+          std::make_shared<Commands>(catalogue ? import_within(budget, text(), *catalogue, options)
+                                               : Commands(catalogue.error()));
       json::value effects;
       if (reports && *commands) effects = broker::survey_policies(*catalogue, **commands, timeout);
       if (dry_run) {
@@ -348,30 +385,35 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
           answer["refused"] = strings_json(*options.refused);
           answer["without_effect"] = strings_json(broker::without_effect(**commands));
         }
-        return std::function<void()>([call, answer = std::move(answer)] { call.sink->done(answer); });
+        return std::function<void()>(
+            [call, answer = std::move(answer)] { call.sink->done(answer); });
       }
       auto idle = *commands ? broker::without_effect(**commands) : std::vector<std::string>();
       idle.insert(idle.end(), options.left_out->begin(), options.left_out->end());
       return std::function<void()>([call, commands, effects, idle = std::move(idle)] {
         if (!call.goes_on()) return;
         if (!*commands) return call.sink->fail(commands->error());
-        call.broker().apply_all(std::move(**commands), [&node = call.node, sink = call.sink, idle, effects](const Result<void>& result) {
-          if (!result) return sink->fail(result.error());
-          json::object answer = made(node, idle);
-          if (effects.is_object()) answer["policy_effects"] = effects;
-          sink->done(answer);
-        }, call.sink->caller());  // each object gets a line of the audit log
+        call.broker().apply_all(
+            std::move(**commands),
+            [&node = call.node, sink = call.sink, idle, effects](const Result<void>& result) {
+              if (!result) return sink->fail(result.error());
+              json::object answer = made(node, idle);
+              if (effects.is_object()) answer["policy_effects"] = effects;
+              sink->done(answer);
+            },
+            call.sink->caller());  // each object gets a line of the audit log
         call.node.loop().want_turn();
       });
     });
   };
-  call.node.loop().background_tasks().add("import_definitions", [call = answer, begin = std::move(begin),
-                                                       copy = std::make_shared<Copy>(call.broker().catalogue())] {
-    if (!call.goes_on()) return false;
-    if (copy->walk.next(copy->rows.emplace_back())) return true;
-    begin(std::move(copy->rows));
-    return false;
-  });
+  call.node.loop().background_tasks().add(
+      "import_definitions", [call = answer, begin = std::move(begin),
+                             copy = std::make_shared<Copy>(call.broker().catalogue())] {
+        if (!call.goes_on()) return false;
+        if (copy->walk.next(copy->rows.emplace_back())) return true;
+        begin(std::move(copy->rows));
+        return false;
+      });
 }
 
 void add_policy_methods(AdminTable& table) {

@@ -168,7 +168,6 @@ void add_super_stream(AdminCall& call) {
     stream.type = QueueType::stream;
     stream.arguments = partition_arguments(call);
     auto valid = broker::validate_queue_arguments(stream);
-    if (valid) valid = broker::check_type_available(stream, catalogue.cluster());
     if (valid && catalogue.find_queue(stream.vhost, stream.name) != nullptr)
       valid = make_error(
           Errc::already_exists,

@@ -56,7 +56,7 @@ struct ContentsSlice {
   /// that ends a read has them (node/queues/stream/stream_requests.h).
   std::string tracking;
   /// Of the stretches and of `window`, if they belong to an exchange. Each of these messages is
-  /// also in `returned`. A slice with routes needs the feature flag copied_routes.
+  /// also in `returned`.
   SliceRoutes routes;
 
   // ---- only for a mirror, which also follows what happens to the messages below `from`

@@ -12,7 +12,6 @@
 #include <system_error>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/queues/logs/content_comparison.h"
 #include "node/queues/logs/copy_audit.h"
@@ -159,7 +158,7 @@ void CopyComparison::after(Millis ms) {
 void CopyComparison::step() {
   if (saving_.valid()) return await_saving();
   App* const app = node_.app();
-  if (app == nullptr || !app->broker().catalogue().has_flag(Feature::copy_digests)) {
+  if (app == nullptr) {
     running_.reset();
     outvoted_.clear();
     differs_from_.clear();

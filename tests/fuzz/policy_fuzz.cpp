@@ -31,6 +31,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!type) return 0;
   def.type = *type;
   if (!validate_queue_arguments(def)) return 0;
-  FUZZ_CHECK(check_equivalence(def, def, {}).has_value());
+  FUZZ_CHECK(check_equivalence(def, def).has_value());
   return 0;
 }

@@ -56,10 +56,9 @@ std::optional<metadata::QueueDef> repeated_declaration(const metadata::QueueDef&
 }  // namespace
 
 AcceptedDeclaration accepted_declaration(const metadata::QueueDef& queue,
-                                         const metadata::QueueDef& requested,
-                                         const metadata::ClusterDef& cluster) {
+                                         const metadata::QueueDef& requested) {
   const auto* former =
-      queue.former.empty() ? nullptr : metadata::find_used_former(queue, requested, cluster);
+      queue.former.empty() ? nullptr : metadata::find_used_former(queue, requested);
   return {
       former == nullptr ? digest_of_arguments(queue.type, queue.arguments)
                         : digest_of_arguments(former->type, former->arguments),
@@ -89,12 +88,11 @@ const metadata::FormerArguments* former_needed_to_declare(const metadata::QueueD
   if (!habit.declaration || queue.former.empty()) return nullptr;
   const auto repeated = repeated_declaration(queue, *habit.declaration, rules);
   if (!repeated) return nullptr;
-  const metadata::ClusterDef& cluster = rules.catalogue.cluster();
-  const auto* former = metadata::find_used_former(queue, *repeated, cluster);
+  const auto* former = metadata::find_used_former(queue, *repeated);
   if (!rules.is_relaxed) return former;
   const metadata::QueueDef relaxed = relaxed_declaration(queue, *repeated);
-  if (matches_former(queue, {queue.type, queue.arguments}, relaxed, cluster)) return nullptr;
-  return former != nullptr ? former : metadata::find_used_former(queue, relaxed, cluster);
+  if (matches_former(queue, {queue.type, queue.arguments}, relaxed)) return nullptr;
+  return former != nullptr ? former : metadata::find_used_former(queue, relaxed);
 }
 
 const metadata::FormerArguments* former_needed_to_consume(const metadata::QueueDef& queue,

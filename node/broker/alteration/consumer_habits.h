@@ -23,8 +23,7 @@ struct AcceptedDeclaration {
 };
 /// Requires: `queue` has accepted `requested`, or is created by it.
 AcceptedDeclaration accepted_declaration(const metadata::QueueDef& queue,
-                                         const metadata::QueueDef& requested,
-                                         const metadata::ClusterDef& cluster);
+                                         const metadata::QueueDef& requested);
 
 /// The last declarations of one connection.
 class RecentDeclarations {

@@ -92,7 +92,7 @@ std::optional<IdleValue> find_idle_value(const std::string& name, const QueueWit
   if (const char* expected = expected_instead(name, def.arguments))
     return IdleValue{fmt::format("The value of {} has no effect.", name),
                      fmt::format("Give {}, or remove the argument.", expected)};
-  const bool is_declared = is_compared(*row, def.type, catalogue.cluster());
+  const bool is_declared = is_compared(*row, def.type);
   if (row->decides[def.type] == metadata::Decides::nobody)
     return IdleValue{fmt::format("The argument {} has no effect.", name), "Leave it out.",
                      is_declared};

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/feature_list.h"
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/equivalence.h"
 #include "cluster/metadata/group_arguments.h"
@@ -88,7 +87,7 @@ class AlterationPlanner {
     plan_.changes = list_argument_changes(before_, after_);
     const bool has_changes = !plan_.changes.empty();
     const bool has_effect = has_changes || (request_.ends_former && !before_.former.empty());
-    if (check_request() && has_effect && check_flag(Feature::altered_queues) &&
+    if (check_request() && has_effect &&
         (!has_changes || (check_kind() && check_arguments() && check_structure() &&
                           check_policies() && check_effects())) &&
         update_former())
@@ -105,14 +104,6 @@ class AlterationPlanner {
     plan_.reason = std::move(reason);
     plan_.other_way = std::move(other_way);
     return false;
-  }
-
-  bool check_flag(Feature flag) {
-    return context_.catalogue.has_flag(flag) ||
-           refuse(
-               fmt::format("The feature flag {} is not enabled.", feature_name(flag)),
-               fmt::format("When all nodes are upgraded, run 'rabbitmqctl enable_feature_flag {}'.",
-                           feature_name(flag)));
   }
 
   bool check_request() {
@@ -168,7 +159,6 @@ class AlterationPlanner {
     declared.arguments.erase(metadata::kInertArgument);
     Result<void> valid = check_argument_count(declared.arguments, &before_.arguments);
     if (valid) valid = validate_queue_arguments(declared);
-    if (valid) valid = check_type_available(declared, context_.catalogue.cluster());
     if (valid) valid = check_grouping_with_policies(declared, context_.policies_after);
     return valid || refuse(fmt::format("A declaration would fail with: {}.", valid.error().text),
                            "Correct the arguments.");
@@ -185,7 +175,7 @@ class AlterationPlanner {
     if (!before_.moves())
       return refuse(
           "The queue still has the storage format of a release without replicated classic queues.",
-          "Enable all feature flags, and restart the queue's node.");
+          "Restart the queue's node, which converts the queue.");
     const QueueOccupancy& occupancy = context_.occupancy;
     if (occupancy.has_priorities && differ_in_priorities(before_, after_))
       return refuse(
@@ -199,7 +189,7 @@ class AlterationPlanner {
       return refuse("A consumer has asked for exclusive use, which only a classic queue grants.",
                     "Stop that consumer first. With x-single-active-consumer, both types deliver "
                     "to one consumer at a time.");
-    return check_flag(Feature::logged_backlogs);
+    return true;
   }
 
   /// Another type can take the queue out of a policy.
@@ -229,7 +219,7 @@ class AlterationPlanner {
         continue;
       }
       const auto* row = metadata::find_queue_argument(change.name);
-      if (row == nullptr || !is_compared(*row, after_.type, context_.catalogue.cluster()))
+      if (row == nullptr || !is_compared(*row, after_.type))
         plan_.dispensable.push_back(change.name);
       if (plan_.verdict != Verdict::refused)
         refuse(std::move(idle->reason), std::move(idle->other_way));
@@ -245,7 +235,7 @@ class AlterationPlanner {
     former.push_back({before_.type, before_.arguments, now});
     former.back().arguments.erase(metadata::kInertArgument);
     std::erase_if(former, [this](const metadata::FormerArguments& one) {
-      return matches_former(after_, one, after_, context_.catalogue.cluster());
+      return matches_former(after_, one, after_);
     });
     if (request_.ends_former) plan_.ended_former = std::exchange(former, {}).size();
     if (former.size() > metadata::kFormerArgumentsMax)
@@ -334,8 +324,8 @@ AlterationPlan plan_alteration(const metadata::QueueDef& queue, const Alteration
   return AlterationPlanner(queue, request, context).run();
 }
 
-Alteration alteration_towards(const metadata::QueueDef& queue, const metadata::QueueDef& requested,
-                              const metadata::ClusterDef& cluster) {
+Alteration alteration_towards(const metadata::QueueDef& queue,
+                              const metadata::QueueDef& requested) {
   Alteration request;
   if (queue.type != requested.type)
     request.set.set(kQueueTypeArgument, type_as_argument(requested));
@@ -345,7 +335,7 @@ Alteration alteration_towards(const metadata::QueueDef& queue, const metadata::Q
       continue;
     if (wanted != nullptr)
       request.set.set(std::string(row.name), *wanted);
-    else if (is_compared(row, requested.type, cluster) || !includes(row.types, requested.type))
+    else if (is_compared(row, requested.type) || !includes(row.types, requested.type))
       request.remove.emplace_back(row.name);
   }
   return request;

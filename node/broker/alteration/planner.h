@@ -42,7 +42,6 @@ AlterationPlan plan_alteration(const metadata::QueueDef& queue, const Alteration
                                const AlterationContext& context);
 
 /// The change of type and arguments after which the queue matches the declaration.
-Alteration alteration_towards(const metadata::QueueDef& queue, const metadata::QueueDef& requested,
-                              const metadata::ClusterDef& cluster);
+Alteration alteration_towards(const metadata::QueueDef& queue, const metadata::QueueDef& requested);
 
 }  // namespace warren::broker

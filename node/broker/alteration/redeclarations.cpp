@@ -45,7 +45,7 @@ void advise_on_refusal(const Broker& broker, const metadata::QueueDef& queue,
         "application, or declare a new queue.";
     return;
   }
-  Alteration request = alteration_towards(queue, requested, broker.catalogue().cluster());
+  Alteration request = alteration_towards(queue, requested);
   AlterationPlan plan = plan_alteration(broker, queue, request);
   if (!plan.dispensable.empty()) {
     for (const std::string& name : plan.dispensable) request.set.erase(name);
@@ -74,9 +74,7 @@ void Redeclarations::note_accepted(Broker& broker, const metadata::QueueDef& que
   if (queue.former.empty()) return;
   // Only the catalogue has the current times of use.
   const metadata::QueueDef* listed = broker.catalogue().find_queue(queue.uid);
-  const auto* former = listed == nullptr
-                           ? nullptr
-                           : find_used_former(*listed, requested, broker.catalogue().cluster());
+  const auto* former = listed == nullptr ? nullptr : find_used_former(*listed, requested);
   if (former != nullptr) note_use(broker, queue.uid, *former);
 }
 

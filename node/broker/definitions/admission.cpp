@@ -6,33 +6,16 @@
 #include <string_view>
 #include <variant>
 
-#include "base/feature_list.h"
 #include "base/json_limits.h"
 #include "cluster/metadata/balancing_record.h"
-#include "cluster/metadata/inert.h"
-#include "node/access/limit_names.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/standby_record.h"
-#include "node/broker/policies/policy_definition.h"
-#include "node/broker/routing/delay.h"
-#include "node/broker/routing/holding.h"
 
 namespace warren::broker {
 
 namespace {
-
-/// Whether a member of an earlier release would find the entry invalid. It would then take the
-/// whole policy for empty, and the queues that it leads would lose their limits.
-bool is_extended_entry(std::string_view key, const boost::json::value& value, bool is_operator) {
-  if (key == "queue-version") return is_operator;
-  if (key == "initial-cluster-size") return value == 0;
-  if (key == "queue-leader-locator") return value == "min-masters";
-  if (key == "queue-master-locator") return value == "balanced" || value == "least-leaders";
-  return key.starts_with("x-") || key == "stream-filter-size-bytes" ||
-         key == "consumer-disconnected-timeout";
-}
 
 class Admission {
  public:
@@ -40,24 +23,6 @@ class Admission {
 
   template <class Other>
   Result<void> operator()(const Other&) const {
-    return {};
-  }
-
-  Result<void> operator()(const metadata::PutVhost& put) const {
-    return check_quotas(put.def.limits);
-  }
-
-  Result<void> operator()(const metadata::PutUser& put) const {
-    return check_quotas(put.def.limits);
-  }
-
-  Result<void> operator()(const metadata::PutPolicy& put) const {
-    if (catalogue_.has_flag(Feature::extended_arguments)) return {};
-    const auto definition = parse_policy_definition(put.def.definition, put.def.is_operator);
-    if (!definition) return {};
-    for (const auto& entry : *definition)
-      if (is_extended_entry(entry.key(), entry.value(), put.def.is_operator))
-        return needs_flag(fmt::format("{} in policy '{}'", to_text(entry.key()), put.def.name));
     return {};
   }
 
@@ -76,32 +41,16 @@ class Admission {
   }
 
   Result<void> operator()(const metadata::DeclareExchange& declare) const {
-    const metadata::ExchangeDef& def = declare.def;
-    const routing::Holding holding = routing::holding_of(def);
-    const bool own_header =
-        holding.deduplicates && routing::key_header_of(def.arguments) != routing::kKeyHeader;
-    if ((holding.by_argument || own_header) && !catalogue_.has_flag(Feature::extended_arguments))
-      return needs_flag(
-          fmt::format("delay or deduplication by the arguments of exchange '{}'", def.name));
-    if (def.hash_algorithm == metadata::HashAlgorithm::rabbitmq &&
-        !catalogue_.has_flag(Feature::rabbitmq_hashes))
-      return needs_flag(fmt::format("the hash algorithm rabbitmq of exchange '{}'", def.name),
-                        Feature::rabbitmq_hashes);
-    if (auto known = check_inert(def.name, def.arguments); !known) return known;
-    return check_size("arguments of exchange", def.name, def.arguments);
+    return check_size("arguments of exchange", declare.def.name, declare.def.arguments);
   }
 
   Result<void> operator()(const metadata::DeclareQueue& declare) const {
-    if (!declare.def.former.empty())
-      if (auto known = check_altered(declare.def.name); !known) return known;
-    if (auto known = check_inert(declare.def.name, declare.def.arguments); !known) return known;
     return check_size("arguments of queue", declare.def.name, declare.def.arguments);
   }
 
   Result<void> operator()(const metadata::AlterQueue& alter) const {
     const metadata::QueueDef* queue = catalogue_.find_queue(alter.uid);
     if (queue == nullptr) return make_error(Errc::not_found, "no such queue");
-    if (auto known = check_altered(queue->name); !known) return known;
     return check_size("arguments of queue", queue->name, alter.arguments);
   }
 
@@ -110,35 +59,10 @@ class Admission {
   }
 
  private:
-  /// A member of an earlier release would not enforce the limit.
-  Result<void> check_quotas(const std::map<std::string, std::int64_t>& limits) const {
-    for (const auto& [name, value] : limits)
-      if (access::needs_quotas_flag(name) && !catalogue_.has_flag(Feature::quotas))
-        return needs_flag("the limit " + name, Feature::quotas);
-    return {};
-  }
-  /// A member of an earlier release would ignore the mark.
-  Result<void> check_inert(std::string_view name, const FieldTable& arguments) const {
-    if (!metadata::is_inert(arguments) || catalogue_.has_flag(Feature::inert_queues)) return {};
-    return make_error(Errc::invalid_argument,
-                      fmt::format("'{}' is inert, which needs the feature flag {}", name,
-                                  feature_name(Feature::inert_queues)));
-  }
-  Result<void> check_altered(std::string_view name) const {
-    if (catalogue_.has_flag(Feature::altered_queues)) return {};
-    return make_error(Errc::invalid_argument,
-                      fmt::format("the altered queue '{}' needs the feature flag {}", name,
-                                  feature_name(Feature::altered_queues)));
-  }
   static Result<void> check_not_reserved(std::string_view vhost, std::string_view name) {
     if (!vhost.empty() || !is_migration_record(name)) return {};
     return make_error(Errc::invalid_argument,
                       fmt::format("the name '{}' is reserved for 'rabbitmqctl migrate'", name));
-  }
-  static Error needs_flag(const std::string& what, Feature flag = Feature::extended_arguments) {
-    return make_error(Errc::invalid_argument,
-                      fmt::format("{} needs the feature flag {}, which is not enabled", what,
-                                  feature_name(flag)));
   }
   static Error too_large(std::string_view what, std::string_view name) {
     return make_error(Errc::invalid_argument,

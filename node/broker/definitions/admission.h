@@ -1,6 +1,6 @@
 #pragma once
-// The checks that every change of the catalogue passes, whichever entry point it came through: all
-// members must understand it, and an export with it must be one that can be imported. Pure.
+// The checks that every change of the catalogue passes, whichever entry point it came through: an
+// export with it must be one that can be imported. Pure.
 
 #include <cstddef>
 #include <string_view>
@@ -19,8 +19,8 @@ Result<void> check_primary(const metadata::Catalogue& catalogue);
 /// Whether a parameter describes the cluster itself. A standby keeps its own values of these.
 bool is_local_parameter(std::string_view vhost, std::string_view name);
 
-/// Errors: invalid_argument, naming the limit or the feature flag; those of check_primary() for a
-/// change of the definitions.
+/// Errors: invalid_argument, naming the limit; those of check_primary() for a change of the
+/// definitions.
 Result<void> check_admission(const metadata::Command& command,
                              const metadata::Catalogue& catalogue);
 

@@ -1,28 +1,28 @@
-#include "base/feature_list.h"
+#include <fmt/format.h>
+
+#include <boost/json/serialize.hpp>
+
 #include "base/lenient_json.h"
 #include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/equivalence.h"
 #include "cluster/metadata/group_arguments.h"
 #include "cluster/metadata/hash_exchange.h"
+#include "cluster/metadata/inert.h"
 #include "node/access/access.h"
 #include "node/access/patterns.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/former_arguments.h"
-#include "node/broker/definitions/json_values.h"
-#include "cluster/metadata/inert.h"
 #include "node/broker/definitions/imported_level.h"
+#include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
-#include "node/broker/definitions/standby_record.h"
 #include "node/broker/definitions/parameters.h"
+#include "node/broker/definitions/standby_record.h"
 #include "node/broker/policies/argument_limit.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/broker/routing/stable_hash.h"
-
-#include <boost/json/serialize.hpp>
-#include <fmt/format.h>
 
 namespace warren::broker {
 
@@ -31,11 +31,11 @@ namespace json = boost::json;
 namespace {
 
 /// Takes a value out of a Result into `to`, or returns its error from the calling function.
-#define WARREN_TAKE(to, expression)                  \
-  do {                                               \
-    auto taken = (expression);                       \
-    if (!taken) return taken.error();                \
-    (to) = std::move(*taken);                        \
+#define WARREN_TAKE(to, expression)   \
+  do {                                \
+    auto taken = (expression);        \
+    if (!taken) return taken.error(); \
+    (to) = std::move(*taken);         \
   } while (false)
 
 /// The global parameter with what came from each source: {source: hash}.
@@ -111,15 +111,15 @@ class Importer {
 
   Result<void> each(const char* key, Result<void> (Importer::*take)(Fields&)) {
     const json::value* section = document_.if_contains(key);
-    if (section == nullptr || section->is_null() || *section == json::value(json::object())) return {};
+    if (section == nullptr || section->is_null() || *section == json::value(json::object()))
+      return {};
     const auto* list = section->if_array();
     if (list == nullptr)
       return make_error(Errc::invalid_argument, fmt::format("'{}' is not a list", key));
     for (std::size_t i = 0; i < list->size(); ++i) {
       const auto* object = (*list)[i].if_object();
       std::string what = fmt::format("{}[{}]", key, i);
-      if (object == nullptr)
-        return make_error(Errc::invalid_argument, what + " is not an object");
+      if (object == nullptr) return make_error(Errc::invalid_argument, what + " is not an object");
       Fields fields(*object, std::move(what));
       if (auto ok = (this->*take)(fields); !ok) {
         if (options_.refused) {
@@ -140,7 +140,8 @@ class Importer {
       return make_error(applied.error().code,
                         fmt::format("{}: {}", of.what(), applied.error().text));
     if (!applied->changed) return {};
-    if (auto admitted = check_admission(command, work_); !admitted) return named(of, admitted.error());
+    if (auto admitted = check_admission(command, work_); !admitted)
+      return named(of, admitted.error());
     commands_.push_back(std::move(command));
     return {};
   }
@@ -160,7 +161,8 @@ class Importer {
     return {};
   }
 
-  // ---- one object each ----------------------------------------------------------------------------
+  // ---- one object each
+  // ----------------------------------------------------------------------------
 
   Result<void> user(Fields& fields) {
     metadata::UserDef def;
@@ -191,8 +193,8 @@ class Importer {
     std::string password;
     WARREN_TAKE(password, fields.text("password"));
     // The same password again keeps its hash: an import at every start changes nothing.
-    if (existing != nullptr && access::verify_password(existing->hashing_algorithm,
-                                                       existing->password_hash, password)) {
+    if (existing != nullptr &&
+        access::verify_password(existing->hashing_algorithm, existing->password_hash, password)) {
       def.password_hash = existing->password_hash;
       def.hashing_algorithm = existing->hashing_algorithm;
       return {};
@@ -227,8 +229,7 @@ class Importer {
     for (const Fields& from : {Fields(facts, fields.what()), fields}) {
       WARREN_TAKE(def.description, from.text("description", def.description));
       if (from.find("tags") != nullptr) WARREN_TAKE(def.tags, from.words("tags"));
-      WARREN_TAKE(def.default_queue_type,
-                  from.text("default_queue_type", def.default_queue_type));
+      WARREN_TAKE(def.default_queue_type, from.text("default_queue_type", def.default_queue_type));
       WARREN_TAKE(def.protected_from_deletion,
                   from.boolean("protected_from_deletion", def.protected_from_deletion));
     }
@@ -317,16 +318,17 @@ class Importer {
     if (def.name.empty() || def.name.starts_with("amq.")) return {};
     if (work_.find_exchange(def.vhost, def.name) != nullptr) return {};
     WARREN_TAKE(def.type, fields.text("type"));
-    if (def.type == "x-delayed-exchange") def.type = routing::kDelayedType;  // as LavinMQ exports it
+    if (def.type == "x-delayed-exchange")
+      def.type = routing::kDelayedType;  // as LavinMQ exports it
     WARREN_TAKE(def.durable, fields.boolean("durable", true));
     WARREN_TAKE(def.auto_delete, fields.boolean("auto_delete", false));
     WARREN_TAKE(def.internal, fields.boolean("internal", false));
     if (auto ok = arguments(fields, def.arguments); !ok) return ok;
     def.user = options_.user;
-    if (auto ok = routing::check_exchange_type(def.type, work_.cluster().flags); !ok)
-      return fields.wrong(ok.error().text);
+    if (auto ok = routing::check_exchange_type(def.type); !ok) return fields.wrong(ok.error().text);
     if (auto ok = routing::validate_exchange(def); !ok) return named(fields, ok.error());
-    if (auto ok = validate_exchange_arguments(without_inert_mark(def)); !ok) return named(fields, ok.error());
+    if (auto ok = validate_exchange_arguments(without_inert_mark(def)); !ok)
+      return named(fields, ok.error());
     if (auto ok = check_count(fields, def.arguments); !ok) return ok;
     if (auto ok = take_hash_algorithm(fields, def); !ok) return ok;
     return emit(fields, metadata::DeclareExchange{std::move(def)});
@@ -334,12 +336,14 @@ class Importer {
 
   Result<void> take_hash_algorithm(const Fields& fields, metadata::ExchangeDef& def) {
     if (!is_hash_exchange(def)) return {};
-    const auto usual = routing::new_hash_algorithm(def, work_.cluster().flags);
-    const bool is_named = fields.find(metadata::kHashAlgorithmField) != nullptr || requested_hash_algorithm(def);
+    const auto usual = routing::new_hash_algorithm(def);
+    const bool is_named =
+        fields.find(metadata::kHashAlgorithmField) != nullptr || requested_hash_algorithm(def);
     const bool keeps_former = !is_named && may_be_own_export(document_, "exchanges");
     std::string name;
     WARREN_TAKE(name, fields.text(metadata::kHashAlgorithmField,
-                                  hash_algorithm_name(keeps_former ? metadata::HashAlgorithm::warren : usual)));
+                                  hash_algorithm_name(keeps_former ? metadata::HashAlgorithm::warren
+                                                                   : usual)));
     const auto algorithm = metadata::parse_hash_algorithm(name);
     if (!algorithm) return fields.wrong("hash_algorithm must be rabbitmq or warren");
     def.hash_algorithm = *algorithm;
@@ -350,10 +354,12 @@ class Importer {
           "\"hash_algorithm\": \"rabbitmq\" when it is first imported",
           fields.what()));
     else if (ranks_bindings(def) && level_of_document(document_))
-      options_.left_out->push_back(fmt::format(
-          "{} chooses queues by the order of its bindings, and RabbitMQ does not export that order; compare "
-          "'rabbitmq-diagnostics consistent_hash_exchange_ring_state' there with the ranks in 'list_bindings'",
-          fields.what()));
+      options_.left_out->push_back(
+          fmt::format("{} chooses queues by the order of its bindings, and RabbitMQ does not "
+                      "export that order; compare "
+                      "'rabbitmq-diagnostics consistent_hash_exchange_ring_state' there with the "
+                      "ranks in 'list_bindings'",
+                      fields.what()));
     return {};
   }
 
@@ -381,10 +387,9 @@ class Importer {
     std::string level;
     WARREN_TAKE(level, fields.text("compat_level", compat_level_name(queue_level_)));
     def.level = metadata::parse_compat_level(level).value_or(metadata::CompatLevel::v3_10);
-    if (level != compat_level_name(def.level) || level_of_new_queue(def.level, work_.cluster()) < def.level)
-      return named(fields, make_error(Errc::invalid_argument, "compat_level must be 3.10, or 4.2 when the "
-                                                              "feature flag compat_level is enabled, or 4.3 when "
-                                                              "compat_level_4_3 is enabled too"));
+    if (level != compat_level_name(def.level))
+      return named(fields,
+                   make_error(Errc::invalid_argument, "compat_level must be 3.10, 4.2 or 4.3"));
     const auto* vhost = work_.find_vhost(def.vhost);
     WARREN_TAKE(def.type, queue_type_of(def, vhost ? vhost->def.default_queue_type : "",
                                         options_.default_queue_type));
@@ -392,22 +397,21 @@ class Importer {
     if (auto ok = import_former_arguments(fields, def); !ok) return ok;
     for (const metadata::FormerArguments& former : def.former)
       if (auto ok = check_count(fields, former.arguments); !ok) return ok;
-    if (auto ok = validate_queue_arguments(without_inert_mark(def)); !ok) return named(fields, ok.error());
-    if (auto ok = check_type_available(def, work_.cluster()); !ok) return named(fields, ok.error());
+    if (auto ok = validate_queue_arguments(without_inert_mark(def)); !ok)
+      return named(fields, ok.error());
     return emit(fields, metadata::DeclareQueue{std::move(def)});
   }
 
   Result<void> take_grouping(const Fields& fields, metadata::QueueDef& def) {
     if (!has_group_arguments(def)) return {};
-    // A file that is loaded at each start declares such a queue again, also during an upgrade.
-    const bool is_from_before = predates_message_groups(document_) ||
-                                (!def.durable && !work_.has_flag(Feature::message_groups));
     bool obeys = true;
-    WARREN_TAKE(obeys, fields.boolean(metadata::kObeysGroupingField, !is_from_before));
+    WARREN_TAKE(obeys,
+                fields.boolean(metadata::kObeysGroupingField, !predates_message_groups(document_)));
     def.ignores_grouping = !obeys;
     if (!obeys && options_.left_out && options_.left_out->size() < kWarnedObjectsMax)
       options_.left_out->push_back(fmt::format(
-          "{} ignores x-group-by and x-group-window, as releases before 0.6.0 did; a policy with group-by "
+          "{} ignores x-group-by and x-group-window, as releases before 0.6.0 did; a policy with "
+          "group-by "
           "gives it message groups, and so does \"message_groups\": true when it is first imported",
           fields.what()));
     return {};
@@ -429,14 +433,15 @@ class Importer {
     if (auto ok = arguments(fields, def.arguments); !ok) return ok;
     std::int64_t rank = 0;
     WARREN_TAKE(rank, fields.integer(metadata::kRankField, 0));
-    if (rank < 0 || rank > kRankMax) return fields.wrong(fmt::format("rank must be between 0 and {}", kRankMax));
+    if (rank < 0 || rank > kRankMax)
+      return fields.wrong(fmt::format("rank must be between 0 and {}", kRankMax));
     def.rank = static_cast<std::uint64_t>(rank);
     if (def.source.empty()) return {};  // implicit: every queue has it
     const auto* source = work_.find_exchange(def.vhost, def.source);
-    const bool reaches = def.to_queue
-                             ? work_.find_queue(def.vhost, def.destination) != nullptr
-                             : work_.find_exchange(def.vhost, def.destination) != nullptr;
-    // Real exports hold bindings whose ends went while they were written, and those of internal exchanges, which they lack.
+    const bool reaches = def.to_queue ? work_.find_queue(def.vhost, def.destination) != nullptr
+                                      : work_.find_exchange(def.vhost, def.destination) != nullptr;
+    // Real exports hold bindings whose ends went while they were written, and those of internal
+    // exchanges, which they lack.
     if (work_.find_vhost(def.vhost) != nullptr && (source == nullptr || !reaches)) {
       leave_out(fields.what(), source == nullptr ? "source" : "destination");
       return {};
@@ -461,7 +466,8 @@ class Importer {
           if (!table) continue;
           metadata::BindingDef plain = existing;
           plain.arguments = std::move(*table);
-          as_imported_->emplace(name, metadata::binding_key(metadata::normalised(std::move(plain))));
+          as_imported_->emplace(name,
+                                metadata::binding_key(metadata::normalised(std::move(plain))));
         }
     }
     return as_imported_->contains({def.vhost, metadata::binding_key(metadata::normalised(def))});
@@ -471,10 +477,12 @@ class Importer {
     if (!options_.left_out || options_.left_out->size() > kWarnedObjectsMax) return;
     const bool named = options_.left_out->size() < kWarnedObjectsMax;
     options_.left_out->push_back(
-        named ? fmt::format("{} was left out: there is no such {}", binding, missing) : "more bindings were left out");
+        named ? fmt::format("{} was left out: there is no such {}", binding, missing)
+              : "more bindings were left out");
   }
 
-  /// An export may have added the queue's type and the mark of an inert object, so these are not counted.
+  /// An export may have added the queue's type and the mark of an inert object, so these are not
+  /// counted.
   Result<void> check_count(const Fields& fields, const FieldTable& table) const {
     if (options_.ignores_argument_limit || check_argument_count(table)) return {};
     FieldTable declared = table;
@@ -496,7 +504,8 @@ class Importer {
   const json::object& document_;
   metadata::Catalogue work_;
   const ImportOptions& options_;
-  metadata::CompatLevel queue_level_{metadata::CompatLevel::v3_10};  ///< unless a queue names its own
+  metadata::CompatLevel queue_level_{
+      metadata::CompatLevel::v3_10};  ///< unless a queue names its own
   std::vector<metadata::Command> commands_;
   std::pair<std::string_view, std::size_t> fault_;
   /// The bindings with arguments that were there before, as an import would make them; by vhost.
@@ -528,9 +537,11 @@ Result<std::vector<metadata::Command>> import_definitions(std::string_view text,
     return make_error(Errc::invalid_argument, "definitions are not a JSON object");
   for (const char* key : {"dry_run", "dry-run", "dryrun", "dryRun"})
     if (const auto* asked = object->if_contains(key); asked != nullptr && *asked != false)
-      return make_error(Errc::invalid_argument,
-                        fmt::format("the field '{}' does not belong in definitions; ask for a dry run with "
-                                    "?dry_run=true or --dry-run", key));
+      return make_error(
+          Errc::invalid_argument,
+          fmt::format("the field '{}' does not belong in definitions; ask for a dry run with "
+                      "?dry_run=true or --dry-run",
+                      key));
   if (!options.vhost.empty() && catalogue.find_vhost(options.vhost) == nullptr)
     return make_error(Errc::not_found, fmt::format("no vhost '{}'", options.vhost));
   json::object imported;
@@ -553,9 +564,9 @@ Result<std::vector<metadata::Command>> import_definitions(std::string_view text,
   const auto& [list, index] = importer.fault();
   if (commands || list.empty() || text.find('\n') == std::string_view::npos) return commands;
   // A document of several lines is what somebody wrote: they look for the place.
-  return make_error(commands.error().code,
-                    fmt::format("{} ({})", commands.error().text,
-                                strict_json(text).place_of_item(list, index)));
+  return make_error(
+      commands.error().code,
+      fmt::format("{} ({})", commands.error().text, strict_json(text).place_of_item(list, index)));
 }
 
 }  // namespace warren::broker

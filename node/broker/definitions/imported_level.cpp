@@ -6,8 +6,6 @@
 #include <charconv>
 #include <string_view>
 
-#include "base/feature_list.h"
-
 namespace warren::broker {
 namespace {
 
@@ -63,13 +61,10 @@ std::optional<CompatLevel> level_of_document(const boost::json::object& document
 ImportedLevel imported_level(const boost::json::object& document,
                              const metadata::Catalogue& catalogue, bool may_change) {
   const metadata::ClusterDef& cluster = catalogue.cluster();
-  CompatLevel source = level_of_document(document).value_or(cluster.level);
-  // Until its flag is enabled, the level 4.2 stands in for 4.3.
-  if (highest_level(cluster) < CompatLevel::v4_3) source = std::min(source, CompatLevel::v4_2);
+  const CompatLevel source = level_of_document(document).value_or(cluster.level);
   if (source == cluster.level) return {std::nullopt, source, {}};
   const char* const name = compat_level_name(source);
-  if (may_change && !cluster.level_chosen && catalogue.has_flag(Feature::compat_level) &&
-      is_unused_cluster(catalogue))
+  if (may_change && !cluster.level_chosen && is_unused_cluster(catalogue))
     return {source, source,
             fmt::format("this cluster is empty, so it takes the compatibility level {} of the "
                         "definitions",

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/feature_list.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/queues/atomic_commit.h"
@@ -72,7 +71,7 @@ bool may_await_letters(Broker& broker, metadata::QueueUid uid) {
   const metadata::QueueDef* const def = broker.catalogue().find_queue(uid);
   if (def == nullptr) return false;
   // Only the leader knows whether it has commits that their targets still lack.
-  if (AtomicCommit::takes_part(*def) && broker.catalogue().has_flag(Feature::atomic_transfers) &&
+  if (AtomicCommit::takes_part(*def) &&
       (!broker.queues().served(uid) || broker.queue_deleter().debts().owes_letters(uid)))
     return true;
   return obeyed_settings(broker, *def, broker.policies_for(*def)).dead_letter_exchange.has_value();

@@ -10,12 +10,12 @@
 #include <string_view>
 #include <vector>
 
-#include "base/feature_list.h"
 #include "base/json_text.h"
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "node/access/patterns.h"
 #include "node/broker/policies/policy_keys.h"
+#include "node/broker/policies/policy_targets.h"
 #include "node/message/group_key.h"
 #include "node/queues/stream/stream_start.h"
 
@@ -113,10 +113,17 @@ const PolicyKey* find_key(std::string_view name) {
 
 /// Configuration tools send texts, and convert only the keys of RabbitMQ that they know. Those keys
 /// refuse a text, as they do in RabbitMQ.
-constexpr std::string_view kKeysTakingTexts[] = {
-    "consumer-disconnected-timeout", "delayed-retry-max", "delayed-retry-min", "group-window",
-    "max-delivery-rate", "max-unacked", "min-confirm-discs", "protected", "replicas", "stuck-after",
-    "x-message-deduplication"};
+constexpr std::string_view kKeysTakingTexts[] = {"consumer-disconnected-timeout",
+                                                 "delayed-retry-max",
+                                                 "delayed-retry-min",
+                                                 "group-window",
+                                                 "max-delivery-rate",
+                                                 "max-unacked",
+                                                 "min-confirm-discs",
+                                                 "protected",
+                                                 "replicas",
+                                                 "stuck-after",
+                                                 "x-message-deduplication"};
 
 /// The number or switch that the value spells, if it is a text and the key takes such texts.
 std::optional<value> value_in_text(std::string_view key, const value& v) {
@@ -191,7 +198,8 @@ Result<void> check_grouping(const PolicyDefinition& definition) {
   const bool groups = definition.contains("group-by");
   if (!groups && definition.contains("group-window"))
     return refused("group-window needs group-by in the same policy");
-  if (const value* end = definition.if_contains("requeue-to"); groups && end != nullptr && end->get_string() == "back")
+  if (const value* end = definition.if_contains("requeue-to");
+      groups && end != nullptr && end->get_string() == "back")
     return refused("requeue-to 'back' would break the order that group-by keeps");
   return {};
 }
@@ -218,8 +226,8 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
     const PolicyKey* key = find_key({name.data(), name.size()});
     const std::optional<value> spelled = value_in_text(key->name, v);
     if (!accepts(key->values, spelled ? *spelled : v))
-      return refused(fmt::format("{} is not a valid {} ({})", warren::json_text(v), key->noun,
-                                 key->name));
+      return refused(
+          fmt::format("{} is not a valid {} ({})", warren::json_text(v), key->noun, key->name));
     if (spelled) v = *spelled;
   }
   if (auto ok = check_mirroring(*object); !ok) return ok.error();
@@ -233,43 +241,11 @@ Result<void> validate_policy(const metadata::PolicyDef& policy) {
   if (policy.name.empty()) return refused("a policy needs a name");
   if (auto ok = access::check_pattern(policy.pattern); !ok)
     return refused("pattern should be a regular expression but is invalid: " + ok.error().text);
-  static constexpr std::string_view kTargets[] = {"queues",  "classic_queues", "quorum_queues",
-                                                  "streams", "exchanges",      "all"};
-  if (std::find(std::begin(kTargets), std::end(kTargets), policy.apply_to) == std::end(kTargets))
+  if (std::ranges::count(kPolicyTargets, policy.apply_to) == 0)
     return refused(fmt::format("apply-to '{}' unrecognised; should be one of: {}", policy.apply_to,
-                               fmt::join(kTargets, ", ")));
+                               fmt::join(kPolicyTargets, ", ")));
   if (auto definition = parse_policy_definition(policy.definition, policy.is_operator); !definition)
     return definition.error();
-  return {};
-}
-
-Result<void> check_policy_flags(const metadata::PolicyDef& policy,
-                                const metadata::Catalogue& catalogue) {
-  constexpr std::pair<const char*, Feature> kFlagOfKey[] = {
-      {"min-confirm-discs", Feature::min_confirm_discs},
-      {"member-placement-tag", Feature::node_zones},
-      {"protected", Feature::queue_safeguards},
-      {"stuck-after", Feature::queue_safeguards},
-      {"group-by", Feature::message_groups},
-      {"deduplication-window", Feature::deduplication_window},
-      {"max-delivery-rate", Feature::delivery_pace},
-      {"max-unacked", Feature::delivery_pace},
-      {"requeue-to", Feature::requeue_to}};
-  for (const auto& [key, flag] : kFlagOfKey) {
-    if (catalogue.has_flag(flag)) continue;
-    const auto definition = parse_policy_definition(policy.definition, policy.is_operator);
-    if (definition && definition->contains(key))
-      return refused(
-          fmt::format("policy '{}': {} needs the feature flag {}", policy.name, key, feature_name(flag)));
-  }
-  if (catalogue.has_flag(Feature::policy_texts)) return {};
-  const value given = parsed_json(policy.definition);
-  if (const auto* entries = given.if_object())
-    for (const auto& [key, v] : *entries)
-      if (value_in_text(key, v))
-        return refused(fmt::format("policy '{}': a text as the value of {} needs the feature flag {}",
-                                   policy.name, std::string_view(key),
-                                   feature_name(Feature::policy_texts)));
   return {};
 }
 

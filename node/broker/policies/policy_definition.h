@@ -1,19 +1,20 @@
 #pragma once
 // The definition of a policy: a JSON object of known keys. Parsing and validation; pure.
 
-#include "base/result.h"
-#include "cluster/metadata/catalogue.h"
-
 #include <boost/json/object.hpp>
-
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
+#include "cluster/metadata/catalogue.h"
+
 namespace warren::broker {
 
-/// When a message is confirmed: as a policy says (confirm-after), or the message itself (x-confirm-after).
-inline constexpr std::string_view kConfirmClasses[] = {"leader", "majority-memory", "majority-disc", "all-disc"};
+/// When a message is confirmed: as a policy says (confirm-after), or the message itself
+/// (x-confirm-after).
+inline constexpr std::string_view kConfirmClasses[] = {"leader", "majority-memory", "majority-disc",
+                                                       "all-disc"};
 
 using PolicyDefinition = boost::json::object;
 
@@ -26,12 +27,8 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
 /// Errors: invalid_argument, with a text for people.
 Result<void> validate_policy(const metadata::PolicyDef& policy);
 
-/// A node of an earlier release ignores a whole policy that has a key or a value which it does not know.
-/// Errors: invalid_argument, naming the feature flag that the policy needs.
-Result<void> check_policy_flags(const metadata::PolicyDef& policy, const metadata::Catalogue& catalogue);
-
-/// False when the definition holds a key that queues of this type do not know: such a policy does not
-/// apply to them at all.
+/// False when the definition holds a key that queues of this type do not know: such a policy does
+/// not apply to them at all.
 bool suits_queue_type(const PolicyDefinition& definition, metadata::QueueType type);
 /// Those keys. The views point into the definition.
 std::vector<std::string_view> unsupported_keys(const PolicyDefinition& definition,

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/feature_list.h"
 #include "node/access/limit_names.h"
 #include "node/broker/broker.h"
 
@@ -95,8 +94,6 @@ void Quotas::on_time() {
 }
 
 void Quotas::send_usage() {
-  // A member of an earlier release would take a report for an invalid message.
-  if (!broker_.catalogue().has_flag(Feature::quotas)) return;
   usage_.send_changes(broker_.pipes().heard(),
                       [this](UsageExchange::Member member, std::string_view report) {
                         return broker_.pipes().tell_usage(member, report);

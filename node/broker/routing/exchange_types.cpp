@@ -1,6 +1,5 @@
 #include "node/broker/routing/exchange_types.h"
 
-#include "base/feature_list.h"
 #include "cluster/metadata/hash_exchange.h"
 #include "node/broker/routing/direct.h"
 #include "node/broker/routing/fanout.h"
@@ -74,27 +73,19 @@ constexpr std::array<ExchangeType, 10> kTypes{{
     {"x-random", "AMQP random exchange. Like a direct exchange, but randomly picks who to route to."},
 }};
 
+/// Whether a delayed exchange may route like this type.
 bool routes(std::string_view type) {
-  return !flag_of_type(type) && std::ranges::find(kTypes, type, &ExchangeType::name) != kTypes.end();
+  return type != kDelayedType && type != kFederationUpstreamType && type != kDeduplicatingType &&
+         check_exchange_type(type).has_value();
 }
 
 }  // namespace
 
 std::span<const ExchangeType> exchange_types() { return kTypes; }
 
-std::optional<Feature> flag_of_type(std::string_view type) {
-  if (type == kDelayedType) return Feature::delayed_messages;
-  if (type == kFederationUpstreamType) return Feature::compat_level;
-  if (type == kDeduplicatingType) return Feature::message_deduplication;
-  return std::nullopt;
-}
-
-Result<void> check_exchange_type(std::string_view type, std::span<const std::string> flags) {
-  const std::optional<Feature> flag = flag_of_type(type);
-  if (routes(type) || (flag && has_feature(flags, *flag))) return {};
-  std::string text = "unknown exchange type '" + std::string(type) + "'";
-  if (flag) text += ": the feature flag '" + std::string(feature_name(*flag)) + "' is not enabled";
-  return make_error(Errc::unsupported, std::move(text));
+Result<void> check_exchange_type(std::string_view type) {
+  if (std::ranges::find(kTypes, type, &ExchangeType::name) != kTypes.end()) return {};
+  return make_error(Errc::unsupported, "unknown exchange type '" + std::string(type) + "'");
 }
 
 Result<void> validate_exchange(const metadata::ExchangeDef& def) {
@@ -111,12 +102,9 @@ Result<void> validate_exchange(const metadata::ExchangeDef& def) {
   return type == "x-consistent-hash" ? validate_hash(def) : Result<void>{};
 }
 
-metadata::HashAlgorithm new_hash_algorithm(const metadata::ExchangeDef& def,
-                                           std::span<const std::string> flags) {
+metadata::HashAlgorithm new_hash_algorithm(const metadata::ExchangeDef& def) {
   using enum metadata::HashAlgorithm;
-  const bool is_available =
-      metadata::is_hash_exchange(def) && has_feature(flags, Feature::rabbitmq_hashes);
-  return metadata::requested_hash_algorithm(def).value_or(is_available ? rabbitmq : warren);
+  return metadata::requested_hash_algorithm(def).value_or(metadata::is_hash_exchange(def) ? rabbitmq : warren);
 }
 
 bool same_routing(const metadata::ExchangeDef& a, const metadata::ExchangeDef& b) {

@@ -2,7 +2,6 @@
 // Which exchange types exist and what they demand of declarations and bindings. Pure functions;
 // the texts are for the client (406), the caller adds the reply code.
 
-#include "base/feature.h"
 #include "base/result.h"
 #include "cluster/metadata/types.h"
 
@@ -19,23 +18,18 @@ inline constexpr std::string_view kDeduplicatingType = "x-message-deduplication"
 struct ExchangeType {
   std::string_view name, description;
 };
-/// All that there are, also those that need a feature flag.
 std::span<const ExchangeType> exchange_types();
 
-/// Is there such a type (EXC-02)? Those with a flag_of_type() exist where that is on.
-/// Errors: unsupported, with the text for the client.
-Result<void> check_exchange_type(std::string_view type, std::span<const std::string> flags);
-/// The flag that an exchange needs to have a queue of its own, if its type has one.
-std::optional<Feature> flag_of_type(std::string_view type);
+/// Is there such a type (EXC-02)? Errors: unsupported, with the text for the client.
+Result<void> check_exchange_type(std::string_view type);
 
 /// Checks the arguments that a type gives a meaning to.
 /// Errors: invalid_argument = 406: hash-header together with hash-property, an unknown
 ///         hash-property, x-delayed-type (DLY-1), x-cache-size and x-cache-ttl (QUE-37).
 Result<void> validate_exchange(const metadata::ExchangeDef& def);
 
-/// The algorithm of an exchange that is created now, in a cluster with these feature flags.
-metadata::HashAlgorithm new_hash_algorithm(const metadata::ExchangeDef& def,
-                                           std::span<const std::string> flags);
+/// The algorithm of an exchange that is created now.
+metadata::HashAlgorithm new_hash_algorithm(const metadata::ExchangeDef& def);
 
 /// True when bindings mean the same under both definitions: same type, and the same of those
 /// arguments that the type gives a meaning to.

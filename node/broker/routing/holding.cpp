@@ -43,8 +43,7 @@ Holding holding_of(const metadata::ExchangeDef& def) {
   const bool key_argument =
       def.type != kDeduplicatingType && switched_on(def.arguments, kDeduplicationArgument);
   return {.delays = def.type == kDelayedType || delay_argument,
-          .deduplicates = def.type == kDeduplicatingType || key_argument,
-          .by_argument = delay_argument || key_argument};
+          .deduplicates = def.type == kDeduplicatingType || key_argument};
 }
 
 std::string_view key_header_of(const FieldTable& arguments) {

@@ -21,8 +21,6 @@ inline constexpr std::string_view kKeyHeaderArgument = "x-deduplication-header";
 struct Holding {
   bool delays{false};
   bool deduplicates{false};
-  /// An argument asks for something that the exchange's type alone does not do.
-  bool by_argument{false};
   bool any() const { return delays || deduplicates; }
 };
 Holding holding_of(const metadata::ExchangeDef& def);

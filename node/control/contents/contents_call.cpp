@@ -7,7 +7,6 @@
 #include <set>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/cluster_access/cluster_access.h"
 #include "node/control/await_leaders.h"
@@ -32,12 +31,9 @@ std::string_view raw_bytes_of(const json::object& object) {
 
 broker::ContentsHost contents_host(App& app) {
   replica::ReplicaNode& replica = app.group()->replica();
-  return {replica,
-          app.store(),
+  return {replica, app.store(),
           [&app](metadata::QueueUid uid) { return app.broker().queues().served(uid); },
-          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); },
-          nullptr,
-          app.broker().catalogue().has_flag(Feature::logged_backlogs)};
+          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); }};
 }
 
 std::uint64_t unsigned_arg(const json::object& args, std::string_view key,
@@ -274,8 +270,7 @@ void ContentsCall::take_answer(const std::vector<std::size_t>& numbers,
   const json::array* results = queues != nullptr ? queues->if_array() : nullptr;
   std::string_view raw = result != nullptr ? raw_bytes_of(*result) : "";
   // Whatever kept the whole call from the leader, it says nothing about a queue.
-  const bool too_old = !answer && answer.error().code == Errc::unsupported;
-  const Error failure = make_error(too_old ? Errc::unsupported : Errc::unavailable,
+  const Error failure = make_error(Errc::unavailable,
                                    answer ? "the leader's answer is damaged" : answer.error().text);
   for (std::size_t n = 0; n < numbers.size(); ++n) {
     Item& item = items_[numbers[n]];

@@ -8,7 +8,6 @@
 #include <set>
 #include <span>
 
-#include "base/feature_list.h"
 #include "node/broker/definitions/admission.h"
 #include "node/clients/transaction_commit.h"
 #include "node/control/messages/arrival.h"
@@ -149,14 +148,10 @@ class LetterSending final : public LetterWork {
     BlockRef record;
     const auto taken = queue.browser().take(holder_, position(), [&](const broker::Delivery& one) {
       const broker::MessageSource source{uid_, one.position, one.message.timestamp_ms()};
-      // Only nodes with the feature flag of delayed messages can read a source.
-      record = sent_back_record(one.message, *death, static_cast<std::uint64_t>(broker.wall_ms()),
-                                broker.catalogue().has_flag(Feature::delayed_messages)
-                                    ? std::optional(source)
-                                    : std::nullopt);
+      const auto now = static_cast<std::uint64_t>(broker.wall_ms());
+      record = sent_back_record(one.message, *death, now, source);
     });
-    const bool is_atomic = broker.catalogue().has_flag(Feature::atomic_transfers) &&
-                           broker::AtomicCommit::takes_part(queue.def()) &&
+    const bool is_atomic = broker::AtomicCommit::takes_part(queue.def()) &&
                            broker::AtomicCommit::takes_part(target->def());
     if (record)
       is_atomic ? commit(target->def().uid, std::move(record))

@@ -5,7 +5,6 @@
 #include <set>
 
 #include "base/encoding.h"
-#include "base/feature_list.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/routing/holding.h"
@@ -115,10 +114,6 @@ class DelayedRequest : public std::enable_shared_from_this<DelayedRequest> {
   }
 
   void on_error(const Error& error) {
-    if (error.code == Errc::unsupported)
-      return give_up(error.code,
-                     "its leader runs a release before 0.6.0, which can only count delayed "
-                     "messages; finish the upgrade first");
     if (error.code == Errc::conflict || error.code == Errc::invalid_argument)
       return give_up(error.code, error.text);
     is_uncertain_ |= until_ != 0;  // the batch may have been committed
@@ -224,10 +219,6 @@ Result<metadata::QueueUid> check_delayed_request(const AdminCall& call, DelayedA
     return make_error(Errc::invalid_argument, "from must be the value that the previous page gave");
   if (action != DelayedAction::list)
     if (const auto primary = broker::check_primary(catalogue); !primary) return primary.error();
-  if (action == DelayedAction::release && !catalogue.has_flag(Feature::delayed_release))
-    return make_error(Errc::unsupported,
-                      "releasing delayed messages needs the feature flag delayed_release; enable "
-                      "it when all nodes have been upgraded");
   return queue->uid;
 }
 

@@ -62,7 +62,7 @@ std::optional<LastDeath> last_death(const broker::MessageView& message, std::str
 }
 
 BlockRef sent_back_record(const broker::MessageView& message, const LastDeath& death,
-                          std::uint64_t now_ms, std::optional<broker::MessageSource> source) {
+                          std::uint64_t now_ms, const broker::MessageSource& source) {
   auto properties = amqp::decode_properties(message.props());
   WARREN_ASSERT(properties && properties->headers);
   FieldTable headers = std::move(properties->headers).value_or(FieldTable());

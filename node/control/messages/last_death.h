@@ -26,6 +26,6 @@ std::optional<LastDeath> last_death(const broker::MessageView& message, std::str
 /// `death`. Its deaths so far do not count towards a dead-letter cycle.
 /// Requires: last_death() has returned `death` for this message.
 BlockRef sent_back_record(const broker::MessageView& message, const LastDeath& death,
-                          std::uint64_t now_ms, std::optional<broker::MessageSource> source);
+                          std::uint64_t now_ms, const broker::MessageSource& source);
 
 }  // namespace warren::server

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "base/crc32c.h"
-#include "base/feature_list.h"
 #include "cluster/replica/copy_salvage.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
@@ -139,11 +138,6 @@ class QueueSalvage : public std::enable_shared_from_this<QueueSalvage> {
           "a copy that does not answer may have the missing messages. Start its node, or remove "
           "the node with 'rabbitmqctl forget_cluster_node': {}",
           fmt::join(silent_, ", "));
-    if (!call_.broker().catalogue().has_flag(Feature::copy_repair))
-      return fmt::format(
-          "the copies do not repair each other until 'rabbitmqctl enable_feature_flag {}' has "
-          "been run",
-          feature_name(Feature::copy_repair));
     return plan ? std::string() : plan.error().text;
   }
 

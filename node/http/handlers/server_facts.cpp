@@ -30,8 +30,7 @@ void get_choices(const CallRef& call) {
     if (!restrictions.disabled_queue_types.contains(metadata::queue_type_name(type)))
       queue_types.emplace_back(metadata::queue_type_name(type));
   for (const auto& type : broker::routing::exchange_types())
-    if (!restrictions.disabled_exchange_types.contains(std::string(type.name)) &&
-        broker::routing::check_exchange_type(type.name, call->broker().catalogue().cluster().flags))
+    if (!restrictions.disabled_exchange_types.contains(std::string(type.name)))
       exchange_types.emplace_back(type.name);
   const auto names = [](const auto& table) { return json::array(table.begin(), table.end()); };
   call->ok({{"policy_targets", names(broker::kPolicyTargets)},

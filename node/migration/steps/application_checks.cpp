@@ -18,8 +18,7 @@ constexpr std::size_t kNamedObjectsMax = 5000;
 std::string_view change_of_exchange(std::string_view type, bool hashes_alike,
                                     const Estate& estate) {
   if ((type == "x-consistent-hash" || type == "x-modulus-hash") && !hashes_alike)
-    return "sends most keys to another queue here, unless it is created anew after the feature "
-           "flag rabbitmq_hashes has been enabled";
+    return "sends most keys to another queue here, unless it is deleted here and created anew";
   if (type == "x-consistent-hash")
     return "chooses queues by the order of its bindings, which the migration cannot read from the "
            "old broker; before its publishers change over, bind its queues here in the order that "
@@ -76,8 +75,7 @@ Sentences find_changed_routes(const Estate& estate, const Target& target) {
         type = text_in(object_in(row, "arguments"), "x-delayed-type");
       if (type == "headers") by_headers.insert({text_in(row, "vhost"), text_in(row, "name")});
       const auto here = hashes_here.find({text_in(row, "vhost"), text_in(row, "name")});
-      const bool hashes_alike =
-          here == hashes_here.end() ? target.has_rabbitmq_hashes : here->second;
+      const bool hashes_alike = here == hashes_here.end() || here->second;
       if (const std::string_view change = change_of_exchange(type, hashes_alike, estate);
           !change.empty())
         found.add(fmt::format("{} ({}) {}", definition.identity, type, change));

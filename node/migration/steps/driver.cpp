@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/error_cause.h"
-#include "base/feature_list.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/migration_record.h"
 #include "node/message/contents_slice.h"
@@ -18,14 +17,6 @@
 namespace warren::migration {
 
 namespace {
-
-Result<void> require_flag(const metadata::Catalogue& catalogue, Feature flag) {
-  if (catalogue.has_flag(flag)) return {};
-  return make_error(Errc::unavailable,
-                    fmt::format("this needs the feature flag {}; upgrade all nodes, and run "
-                                "'rabbitmqctl enable_feature_flag all'",
-                                feature_name(flag)));
-}
 
 /// Checks that nothing is left, and only then begins the phase `finishing`.
 class Finish final : public Command {
@@ -199,8 +190,6 @@ Result<void> Driver::check(const std::string& step) const {
   if (command_ || (migration_ && migration_->is_closing()))
     return make_error(Errc::conflict, "another step of the migration is running");
   if (step == "plan") return {};
-  for (const Feature flag : {Feature::migration, Feature::message_restore})
-    if (auto enabled = require_flag(env_.catalogue(), flag); !enabled) return enabled;
   const std::string_view refusal =
       refusal_of_step(step, record_, env_.catalogue().queue_count() != 0);
   if (!refusal.empty()) return make_error(Errc::conflict, std::string(refusal));
@@ -225,8 +214,7 @@ Result<void> Driver::check_vhost(const std::string& step, const std::string& vho
                     scope.is_whole_broker() ? "all virtual hosts"
                                             : fmt::format("'{}'", fmt::join(scope.vhosts, "', '")),
                     vhost));
-  // A leader without this feature flag would move all virtual hosts.
-  return require_flag(env_.catalogue(), Feature::migration_vhosts);
+  return {};
 }
 
 void Driver::command(const std::string& name, json::object args, const Answer& answer) {
@@ -238,10 +226,6 @@ void Driver::command(const std::string& name, json::object args, const Answer& a
     if (auto allowed = check_vhost(step, text_in(args, "vhost")); !allowed)
       return answer(allowed.error());
   args["gradual"] = name.starts_with("start_gradual") || name.starts_with("plan_gradual");
-  if (step == "start" && flag_in(args, "gradual"))
-    // A leader without this feature flag would drain all queues that have no consumer.
-    if (auto enabled = require_flag(env_.catalogue(), Feature::migration_gradual); !enabled)
-      return answer(enabled.error());
   args["back"] = step == "plan_back";
   const bool force = flag_in(args, "force");
   command_retries_ = !step.starts_with("plan") && step != "finish" && step != "move";

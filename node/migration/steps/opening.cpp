@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/error_cause.h"
-#include "base/feature_list.h"
 #include "node/access/passwords.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/migration/mqtt/old_mqtt.h"
@@ -211,13 +210,11 @@ void Opening::check_shared_queues() {
 bool Opening::takes_level() const {
   const metadata::Catalogue& catalogue = env_.catalogue();
   return catalogue.queue_count() == 0 && !catalogue.cluster().level_chosen &&
-         level_of(*estate_) != catalogue.cluster().level &&
-         level_of(*estate_) <= highest_level(catalogue.cluster());
+         level_of(*estate_) != catalogue.cluster().level;
 }
 
 void Opening::assess() {
   target_.capacity = env_.capacity();
-  target_.has_rabbitmq_hashes = env_.catalogue().has_flag(Feature::rabbitmq_hashes);
   target_.level = takes_level() ? level_of(*estate_) : env_.catalogue().cluster().level;
   if (env_.catalogue().queue_count() == 0 && has_stray_guest(env_.catalogue(), *estate_))
     findings_.differences.add("the user 'guest' is deleted here, because the old broker has none");

@@ -12,7 +12,6 @@ struct Target {
   json::object dry_run;           ///< the result of the import's dry run
   ComparisonRef comparison;
   std::shared_ptr<const ImportChoice> choice{std::make_shared<ImportChoice>()};
-  bool has_rabbitmq_hashes{true};  ///< the feature flag
 };
 
 /// Names the data that stays on the old broker.

@@ -16,7 +16,7 @@ namespace {
 /// a filter bounds the work of a turn in which nothing matches.
 constexpr std::uint32_t kStreamPrefetch = 4096, kFilteredPrefetch = 256, kCostlyPrefetch = 16;
 /// A drain ends when a queue that is not empty has delivered nothing for this long. That is the
-/// case in a paused queue, and at the end of a stream whose leader runs an older release.
+/// case in a paused queue.
 constexpr Millis kDrainIdleMs = 400;
 
 }  // namespace

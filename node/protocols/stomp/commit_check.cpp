@@ -1,6 +1,5 @@
 #include "node/protocols/stomp/commit_check.h"
 
-#include "base/feature_list.h"
 #include "node/protocols/stomp/destination.h"
 #include "node/protocols/stomp/headers.h"
 
@@ -11,8 +10,7 @@ void CommitCheck::begin(const std::list<Frame>& frames, std::size_t bytes, bool 
   attempt_ = {};
   bytes_ = bytes;
   is_awaited_ = is_awaited;
-  is_atomic_ =
-      frames.size() > 1 && caller_.broker().catalogue().has_flag(Feature::atomic_transfers);
+  is_atomic_ = frames.size() > 1;
   is_running_ = next_->command == "SEND" && (is_awaited_ || is_atomic_);
 }
 

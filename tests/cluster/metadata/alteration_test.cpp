@@ -53,7 +53,7 @@ TEST_F(QueueAlterationTest, FormerArgumentsAreAcceptedOnlyAsAWhole) {
     const auto declared = apply(DeclareQueue{def});
     ASSERT_TRUE(declared);
     EXPECT_FALSE(declared->changed);
-    EXPECT_EQ(find_used_former(current(), def, {}) != nullptr, def.type == QueueType::classic);
+    EXPECT_EQ(find_used_former(current(), def) != nullptr, def.type == QueueType::classic);
   }
   EXPECT_EQ(apply(DeclareQueue{declaration(QueueType::quorum, 10)}).error().text,
             "inequivalent arg 'x-message-ttl' for queue 'q' in vhost '/': received '10' but "

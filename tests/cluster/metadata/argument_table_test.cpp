@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "base/feature_list.h"
 #include "cluster/metadata/equivalence.h"
 
 namespace warren::metadata {
@@ -20,56 +19,40 @@ namespace {
 std::vector<std::string_view> compared_on(QueueType type) {
   std::vector<std::string_view> names;
   for (const QueueArgument& row : queue_arguments())
-    if (!row.compared.since && includes(row.compared.types, type)) names.push_back(row.name);
+    if (is_compared(row, type)) names.push_back(row.name);
   return names;
 }
 
-// Members of the first release use these lists. Comparing any other argument needs a feature flag.
-TEST(ArgumentTable, what_the_first_release_compares) {
+// Members of release 0.8.0 use these lists. Comparing any other argument needs a feature flag.
+TEST(ArgumentTable, what_a_redeclaration_compares) {
   EXPECT_THAT(
       compared_on(QueueType::classic),
       testing::ElementsAre("x-expires", "x-message-ttl", "x-dead-letter-exchange",
                            "x-dead-letter-routing-key", "x-max-length", "x-max-length-bytes",
                            "x-max-priority", "x-overflow", "x-queue-mode", "x-queue-version",
-                           "x-single-active-consumer", "x-queue-type", "x-queue-master-locator"));
+                           "x-single-active-consumer", "x-queue-type", "x-queue-master-locator",
+                           "x-group-by", "x-group-window", "x-replicas"));
   EXPECT_THAT(
       compared_on(QueueType::quorum),
-      testing::ElementsAre(
-          "x-expires", "x-message-ttl", "x-dead-letter-exchange", "x-dead-letter-routing-key",
-          "x-dead-letter-strategy", "x-max-length", "x-max-length-bytes", "x-max-in-memory-length",
-          "x-max-in-memory-bytes", "x-overflow", "x-single-active-consumer", "x-queue-type",
-          "x-quorum-initial-group-size", "x-delivery-limit", "x-queue-leader-locator"));
+      testing::ElementsAre("x-expires", "x-message-ttl", "x-dead-letter-exchange",
+                           "x-dead-letter-routing-key", "x-dead-letter-strategy", "x-max-length",
+                           "x-max-length-bytes", "x-max-in-memory-length", "x-max-in-memory-bytes",
+                           "x-overflow", "x-single-active-consumer", "x-queue-type",
+                           "x-quorum-initial-group-size", "x-delivery-limit",
+                           "x-queue-leader-locator", "x-group-by", "x-group-window", "x-replicas"));
   EXPECT_THAT(compared_on(QueueType::stream),
               testing::ElementsAre("x-max-length-bytes", "x-queue-type", "x-max-age",
                                    "x-stream-max-segment-size-bytes", "x-initial-cluster-size",
-                                   "x-queue-leader-locator"));
+                                   "x-queue-leader-locator", "x-replicas"));
 }
 
-TEST(ArgumentTable, a_later_argument_is_compared_once_its_flag_is_enabled) {
-  const QueueArgument row{.name = "x-new",
-                          .types = kEvery,
-                          .values = {},
-                          .compared = {kNotStream, Feature::extended_arguments},
-                          .decides = {},
-                          .risks = risk::kNone};
-  ClusterDef cluster;
-  cluster.flags = {"another"};
-  EXPECT_FALSE(is_compared(row, QueueType::classic, cluster));
-  cluster.flags.emplace_back("extended_arguments");
-  EXPECT_TRUE(is_compared(row, QueueType::classic, cluster));
-  EXPECT_FALSE(is_compared(row, QueueType::stream, cluster));
-}
-
-TEST(ArgumentTable, the_number_of_copies_is_compared_once_all_members_do) {
+TEST(ArgumentTable, the_number_of_copies_is_compared) {
   QueueDef three, five;
   three.arguments.set("x-replicas", std::int32_t{3});
   five.arguments.set("x-replicas", std::int32_t{5});
-  ClusterDef cluster;
-  EXPECT_FALSE(find_inequivalence(three, five, cluster));
-  cluster.flags = {"compared_replicas"};
-  EXPECT_TRUE(find_inequivalence(three, five, cluster));
-  EXPECT_TRUE(find_inequivalence(three, QueueDef(), cluster));
-  EXPECT_FALSE(find_inequivalence(three, three, cluster));
+  EXPECT_TRUE(find_inequivalence(three, five));
+  EXPECT_TRUE(find_inequivalence(three, QueueDef()));
+  EXPECT_FALSE(find_inequivalence(three, three));
 }
 
 TEST(ArgumentTable, rows_are_whole) {

@@ -6,11 +6,6 @@
 namespace warren::metadata {
 namespace {
 
-/// In a cluster without feature flags: what the first release compares.
-auto find_inequivalence(const QueueDef& existing, const QueueDef& requested) {
-  return metadata::find_inequivalence(existing, requested, ClusterDef{});
-}
-
 struct Case {
   FieldTable existing, requested;
   QueueType type{QueueType::classic};

@@ -1,12 +1,12 @@
 // Crashes of a whole node without sockets: what was confirmed is there afterwards, what was
 // acknowledged and durable never comes back, order is kept. Random seeds, printed.
 
+#include <algorithm>
+#include <set>
+
 #include "cluster/replica/records.h"
 #include "tests/node/app/store_node.h"
 #include "tests/support/seeds.h"
-
-#include <algorithm>
-#include <set>
 
 namespace warren::server::test {
 namespace {
@@ -198,15 +198,16 @@ TEST_F(RecoveryTest, StartUpSaysWhatTheStoreSays) {
   EXPECT_EQ(node->start().error().code, Errc::io);
 }
 
-// ---- random crashes -------------------------------------------------------------------------------------
+// ---- random crashes
+// -------------------------------------------------------------------------------------
 
 /// What the clients know about the messages they sent.
 struct Book {
-  std::map<std::string, std::string> queue_of;           // body -> queue
-  std::set<std::string> confirmed;                       // the broker promised them
-  std::set<std::string> acked;                           // acknowledged, durable or not
-  std::set<std::string> gone;                            // acknowledged, and the removal is durable
-  std::map<std::string, int> number;                     // order of sending
+  std::map<std::string, std::string> queue_of;  // body -> queue
+  std::set<std::string> confirmed;              // the broker promised them
+  std::set<std::string> acked;                  // acknowledged, durable or not
+  std::set<std::string> gone;                   // acknowledged, and the removal is durable
+  std::map<std::string, int> number;            // order of sending
 };
 
 class Storm {
@@ -216,7 +217,8 @@ class Storm {
   void play(storage::FaultyStore& store, std::unique_ptr<StoreNode>& node) {
     auto& publisher = node->connect();
     auto& consumer = node->connect();
-    for (int i = 0; i < kQueues; ++i) publisher.send(Say::declare_frame(1, "q" + std::to_string(i)));
+    for (int i = 0; i < kQueues; ++i)
+      publisher.send(Say::declare_frame(1, "q" + std::to_string(i)));
     publisher.send(1, amqp::ConfirmSelect{});
     node->settle();
     (void)publisher.receive();
@@ -266,7 +268,8 @@ class Storm {
         }
         case 3:
           if (!held.empty()) {
-            auto one = std::next(held.begin(), static_cast<std::ptrdiff_t>(random_.below(held.size())));
+            auto one =
+                std::next(held.begin(), static_cast<std::ptrdiff_t>(random_.below(held.size())));
             consumer.send(1, amqp::BasicAck{one->first, false});
             book.acked.insert(one->second);
             held.erase(one);
@@ -274,7 +277,8 @@ class Storm {
           break;
         case 4:
           if (!held.empty() && random_.chance(1, 2)) {
-            auto one = std::next(held.begin(), static_cast<std::ptrdiff_t>(random_.below(held.size())));
+            auto one =
+                std::next(held.begin(), static_cast<std::ptrdiff_t>(random_.below(held.size())));
             consumer.send(1, amqp::BasicReject{one->first, true});
             held.erase(one);
           }
@@ -318,14 +322,16 @@ class Storm {
           ASSERT_FALSE(book.gone.contains(d.body)) << d.body << " was acknowledged and durable";
           ASSERT_GT(book.number[d.body], last) << "order of " << queue;
           if (!d.redelivered) {
-            ASSERT_FALSE(delivered_.contains(d.body)) << d.body << " was delivered before the crash";
+            ASSERT_FALSE(delivered_.contains(d.body))
+                << d.body << " was delivered before the crash";
           }
           last = book.number[d.body];
         }
       }
     }
     for (const auto& body : book.confirmed)
-      ASSERT_TRUE(found.contains(body) || book.acked.contains(body)) << body << " was confirmed and is lost";
+      ASSERT_TRUE(found.contains(body) || book.acked.contains(body))
+          << body << " was confirmed and is lost";
     // The next life goes on with what is there.
     book.confirmed = found;
     book.acked.clear();
@@ -370,7 +376,8 @@ TEST_F(RecoveryTest, RandomCrashesLoseNothingThatWasPromised) {
 TEST_F(RecoveryTest, AFailingDiscConfirmsNothingMore) {
   for (std::uint64_t n = 1; n <= 12; ++n) {
     for (const bool reaches : {false, true}) {
-      SCOPED_TRACE(testing::Message() << "write " << n << (reaches ? " reaches" : " does not reach"));
+      SCOPED_TRACE(testing::Message()
+                   << "write " << n << (reaches ? " reaches" : " does not reach"));
       storage::MemoryStore disc;
       storage::FaultyStore faulty(disc);
       Texts confirmed;
@@ -408,19 +415,11 @@ TEST_F(RecoveryTest, AFailingDiscConfirmsNothingMore) {
   }
 }
 
-TEST_F(RecoveryTest, ANodeStoresTheTermsOfItsLogsOnlyWithTheFeatureFlag) {
-  const auto stores_terms_with = [&](Texts flags) {
-    const metadata::PutCluster enable{{std::string(16, 'c'), "test", std::move(flags)}};
-    node->broker().apply_all({enable}, [](const Result<void>& applied) { ASSERT_TRUE(applied); });
-    node->settle();
-    crash();  // The next term has an entry.
-    node->seed();
-    const auto row = store.get(storage::Keyspace::hard_state, replica::group_key(kMetadataGroup));
-    return !replica::decode_record(*row.value()).value().terms.empty();
-  };
+TEST_F(RecoveryTest, ANodeStoresTheTermsOfItsLogs) {
   start();
-  EXPECT_FALSE(stores_terms_with({"copy_repair"}));
-  EXPECT_TRUE(stores_terms_with({"copy_repair", "log_terms"}));
+  node->seed();
+  const auto row = store.get(storage::Keyspace::hard_state, replica::group_key(kMetadataGroup));
+  EXPECT_FALSE(replica::decode_record(*row.value()).value().terms.empty());
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ namespace warren::server::test {
 using broker::test::TestClient;
 
 /// One life of a node, from start-up to a crash or a stop. Its clock stands still, so that only the
-/// test causes writes. Its cluster has no feature flags, so its queues use the journal.
+/// test causes writes.
 /// Owner: the test; `store` outlives it.
 class StoreNode final : private NodeShell, private Scheduler {
  public:

@@ -17,10 +17,6 @@ class AlterationPlanTest : public testing::Test {
   using Verdict = AlterationPlan::Verdict;
   static constexpr const char* kToQuorum = R"("x-queue-type":"quorum")";
 
-  AlterationPlanTest() {
-    EXPECT_TRUE(catalogue_.apply(metadata::PutCluster{
-        {std::string(16, 'c'), "rabbit@a", {"altered_queues", "logged_backlogs"}}}));
-  }
   static FieldTable parsed(const std::string& members) {
     return *json_to_table(boost::json::parse("{" + members + "}").as_object());
   }
@@ -151,19 +147,15 @@ TEST_F(AlterationPlanTest, AProtectedQueueRefusesRisksAndKeepsItsProtection) {
 }
 
 TEST_F(AlterationPlanTest, InvalidRequestsAreRefusedWithAnotherWay) {
-  for (const char* members :
-       {R"("x-queue-type":"stream")", R"("x-queue-type":"fast")", R"("x-queue-type":1)",
-        R"("x-message-ttl":-1)", R"("message-ttl":1)", R"("x-delivery-limit":1)",
-        R"("x-warren-inert":true)", R"("x-dead-letter-routing-key":"k")",
-        R"("x-group-by":"routing-key")"}) {
+  for (const char* members : {R"("x-queue-type":"stream")", R"("x-queue-type":"fast")",
+                              R"("x-queue-type":1)", R"("x-message-ttl":-1)", R"("message-ttl":1)",
+                              R"("x-delivery-limit":1)", R"("x-warren-inert":true)",
+                              R"("x-dead-letter-routing-key":"k")", R"("x-group-by":"colour")"}) {
     const AlterationPlan refusal = plan({.set = parsed(members), .force = true});
     EXPECT_EQ(refusal.verdict, Verdict::refused) << members;
     EXPECT_NE(refusal.other_way, "") << members;
   }
   EXPECT_EQ(verdict(R"("note":")" + std::string(70'000, 'n') + '"'), Verdict::refused);
-  const metadata::Catalogue without_flags;
-  EXPECT_EQ(plan_alteration(queue_, {parsed(kToQuorum)}, {without_flags}).reason,
-            "The feature flag altered_queues is not enabled.");
 }
 
 TEST_F(AlterationPlanTest, StreamsAndTemporaryQueuesKeepTheirType) {
@@ -209,10 +201,10 @@ TEST_F(AlterationPlanTest, TheSuggestedAlterationResolvesTheDeclaration) {
   metadata::QueueDef requested = queue_;
   requested.type = metadata::QueueType::quorum;
   requested.arguments = parsed(R"("x-message-ttl":2)");
-  const AlterationPlan resolved = plan(alteration_towards(queue_, requested, {}));
+  const AlterationPlan resolved = plan(alteration_towards(queue_, requested));
   EXPECT_EQ(resolved.verdict, Verdict::allowed);
   EXPECT_EQ(resolved.changes.size(), 4U);
-  EXPECT_FALSE(metadata::find_inequivalence(resolved.result, requested, {}));
+  EXPECT_FALSE(metadata::find_inequivalence(resolved.result, requested));
 }
 
 }  // namespace

@@ -12,12 +12,7 @@ FieldTable type_argument(std::string_view type) {
 
 class DelayedExchangeTest : public BrokerTest {
  protected:
-  DelayedExchangeTest() : client(connect()) { enable(); }
-  void enable() {
-    metadata::PutCluster cluster;
-    cluster.def = {std::string(16, 'c'), "rabbit@a", {"delayed_messages", "message_deduplication"}};
-    apply(cluster);
-  }
+  DelayedExchangeTest() : client(connect()) {}
   std::uint16_t declare_delayed(std::string_view name, const FieldTable& arguments,
                                 bool auto_delete = false) {
     const std::string pairs = arguments.encode();
@@ -256,7 +251,7 @@ TEST_F(DelayedExchangeTest, TheMessagesEndWithTheExchange) {
   EXPECT_EQ(env_.retired, std::vector{uid});
 }
 
-TEST_F(DelayedExchangeTest, AnExchangeOfAnEarlierReleaseDelaysOnceTheFlagIsOn) {
+TEST_F(DelayedExchangeTest, AnExchangeWithoutAQueueGetsOneAndThenDelays) {
   start({});
   auto& publisher = connect();
   metadata::ExchangeDef old;
@@ -264,7 +259,7 @@ TEST_F(DelayedExchangeTest, AnExchangeOfAnEarlierReleaseDelaysOnceTheFlagIsOn) {
   old.name = "old";
   old.type = "x-delayed-message";
   old.arguments = type_argument("fanout");
-  apply(metadata::DeclareExchange{old});
+  ASSERT_TRUE(broker_->commit(metadata::DeclareExchange{old}, false));
   declare(publisher, "q");
   bind(publisher, "q", "old", "");
   Pub pub{"old", "", "m"};
@@ -272,7 +267,7 @@ TEST_F(DelayedExchangeTest, AnExchangeOfAnEarlierReleaseDelaysOnceTheFlagIsOn) {
   publisher.send(publish_frame(1, pub));
   sync();
   EXPECT_EQ(ready("q"), 1U) << "nothing holds it back yet";
-  enable();
+  apply(metadata::PutCluster{{std::string(16, 'c'), "rabbit@a"}});
   broker_->tick();
   sync();
   publisher.send(publish_frame(1, pub));

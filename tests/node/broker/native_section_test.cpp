@@ -83,12 +83,7 @@ TEST_F(NativeSectionInStreamTest, IsReadFromTheLogByTheNextLeader) {
 
 class NativeSectionInBrokerTest : public BrokerTest {
  protected:
-  NativeSectionInBrokerTest() : client(connect()) {
-    metadata::PutCluster cluster;
-    cluster.def = {std::string(16, 'c'), "rabbit@a", {"delayed_messages", "native_messages"}};
-    apply(cluster);
-    declare(client, "target");
-  }
+  NativeSectionInBrokerTest() : client(connect()) { declare(client, "target"); }
   Sections in_target() {
     SectionSink sink;
     const auto target = broker_->queue("/", "target");

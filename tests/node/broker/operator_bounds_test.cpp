@@ -144,9 +144,7 @@ TEST_F(OperatorBoundsTest, AShortListOfNodesTakesNoCopyFromAQueueThatAsksForMore
 }
 
 TEST_F(OperatorBoundsTest, NoChangeOfTypeLeavesAKey) {
-  metadata::Catalogue catalogue;
-  ASSERT_TRUE(catalogue.apply(metadata::PutCluster{
-      {std::string(16, 'c'), "rabbit@a", {"altered_queues", "logged_backlogs"}}}));
+  const metadata::Catalogue catalogue;
   const auto verdict = [&](const metadata::PolicyDef& before, const metadata::PolicyDef* after) {
     return plan_alteration(samples::queue_of(Type::quorum),
                            {.set = samples::table_of(R"("x-queue-type":"classic")"), .force = true},

@@ -14,9 +14,6 @@ class PublishHoldsTest : public BrokerTest {
 
   PublishHoldsTest() { prepare(); }
   void prepare() {
-    metadata::PutCluster cluster;
-    cluster.def = {std::string(16, 'c'), "rabbit@a", {"delayed_messages", "quotas"}};
-    apply(cluster);
     admin_ = &connect();
     declare(*admin_, "full");
     declare(*admin_, "other");

@@ -14,13 +14,6 @@ class QueueRisksTest : public testing::Test {
  protected:
   using Type = metadata::QueueType;
 
-  QueueRisksTest() {
-    EXPECT_TRUE(catalogue_.apply(metadata::PutCluster{
-        {std::string(16, 'c'),
-         "rabbit@a",
-         {"message_deduplication", "delayed_messages", "deduplication_window"}}}));
-  }
-
   /// The valid queues with these arguments that differ only in the row's value, or lack it.
   static std::vector<metadata::QueueDef> variants(const metadata::QueueArgument& row, Type type,
                                                   const char* others) {

@@ -54,16 +54,9 @@ TEST_F(MessageWriterTest, ALargeMessageSharesNoBatchWithAnotherPriority) {
   EXPECT_LE(batches_of({{20'000, 5}, {10, 5}, {20'000, 5}, {10, 5}}), 2U);
 }
 
-TEST_F(MessageWriterTest, NativeSectionNeedsItsFlagAndFollowsBodiesOfEverySize) {
+TEST_F(MessageWriterTest, NativeSectionFollowsBodiesOfEverySize) {
   declare(connect(), "q");
   const NativeSection native{NativeFormat::mqtt, "topic and properties"};
-  ASSERT_TRUE(writer_.route("", "q", IfUnroutable::drop));
-  const auto early = writer_.begin(props_, 0, &native);
-  ASSERT_FALSE(early);
-  EXPECT_EQ(early.error().code, Errc::unsupported);
-  metadata::PutCluster cluster;
-  cluster.def = {std::string(16, 'c'), "rabbit@a", {"native_messages"}};
-  apply(cluster);
   writer_.number_messages();
   Subscriptions taken(caller_);
   const std::size_t fills_a_block = (128 << 10) - record_bytes(0, 1, props_.size(), 0);

@@ -37,9 +37,6 @@ class NativeConversionTest : public BrokerTest {
  protected:
   NativeConversionTest() : client_(connect()) {
     install_converter(kColourFormat, {colour_to_basic, colour_from_basic});
-    metadata::PutCluster cluster;
-    cluster.def = {std::string(16, 'c'), "rabbit@a", {"native_messages"}};
-    apply(cluster);
     declare(client_, "red");
     declare_exchange(client_, "colours", "headers");
     metadata::Bind red;

@@ -105,26 +105,6 @@ TEST_F(RightsTest, CopiesNamedInTheHeadersNeedTheSamePermission) {
   }
 }
 
-// ---- what this release does not have ------------------------------------------------------------
-
-TEST_F(RightsTest, StreamsAndDelayedExchangesAreRefusedInWords) {
-  FieldTable stream;
-  stream.set("x-queue-type", FieldValue("stream"));
-  owner.send(declare_frame(1, "events", true, stream));
-  sync();
-  const auto answer = owner.receive();
-  ASSERT_EQ(closed_with(answer), 406);
-  EXPECT_NE(answer[0].frame.as<amqp::ChannelClose>().reply_text.find("replicated_streams"),
-            std::string_view::npos);
-  reopen(owner);
-  amqp::ExchangeDeclare later;
-  later.exchange = "later";
-  later.type = "x-delayed-message";
-  owner.send(1, later);
-  sync();
-  EXPECT_EQ(closed_with(owner.receive()), 503);
-}
-
 TEST_F(RightsTest, AStreamOfAnEarlierReleaseStaysReadable) {
   FieldTable arguments;
   arguments.set("x-queue-type", FieldValue("stream"));

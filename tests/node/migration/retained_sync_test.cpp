@@ -53,7 +53,6 @@ class RetainingNode final : public server::ShovelLink {
 class RetainedSyncTest : public ::testing::Test, protected ScriptedEnv {
  protected:
   void SetUp() override {
-    apply(metadata::PutCluster{{std::string(16, 'c'), "test", {"mqtt", "native_messages"}}});
     apply(metadata::PutVhost{{.name = "/"}});
     const auto estate = std::make_shared<Estate>();
     estate->version = "3.12.0";

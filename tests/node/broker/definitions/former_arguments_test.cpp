@@ -10,11 +10,10 @@ namespace {
 
 class AlteredDefinitions : public testing::Test {
  protected:
-  AlteredDefinitions() { reset({"altered_queues", "replicated_streams"}); }
+  AlteredDefinitions() { reset(); }
 
-  void reset(const std::vector<std::string>& flags) {
+  void reset() {
     catalogue_ = metadata::Catalogue();
-    EXPECT_TRUE(catalogue_.apply(metadata::PutCluster{{std::string(16, 'c'), "own", flags}}));
     EXPECT_EQ(load(R"({"vhosts": [{"name": "/"}]})"), "");
   }
   /// Returns the refusal.
@@ -45,9 +44,7 @@ TEST_F(AlteredDefinitions, KeepTheTypeAndTheFormerArgumentsThroughAnExport) {
   alter_to_quorum();
   const metadata::QueueDef altered = queue();
   const std::string document = export_definitions(catalogue_, {});
-  reset({});
-  EXPECT_THAT(load(document), testing::HasSubstr("needs the feature flag altered_queues"));
-  reset({"altered_queues"});
+  reset();
   ASSERT_EQ(load(document), "");
   EXPECT_EQ(queue().type, metadata::QueueType::quorum);
   EXPECT_EQ(*queue().former, *altered.former);

@@ -17,7 +17,6 @@ class GroupArguments : public testing::Test {
     catalogue_ = metadata::Catalogue();
     metadata::PutVhost vhost;
     vhost.def.name = "/";
-    EXPECT_TRUE(catalogue_.apply(metadata::PutCluster{{std::string(16, 'c'), "own", flags_}}));
     EXPECT_TRUE(catalogue_.apply(vhost));
     const auto commands = import_definitions(document, catalogue_, options_);
     if (!commands) return commands.error().text;
@@ -33,7 +32,6 @@ class GroupArguments : public testing::Test {
   bool has_groups() const { return effective_settings(imported(), {}).grouping.has_value(); }
 
   const std::string by_key_{R"("x-group-by": "routing-key")"};
-  std::vector<std::string> flags_{"message_groups", "replicated_streams"};
   metadata::Catalogue catalogue_;
   ImportOptions options_;
 };
@@ -50,7 +48,7 @@ TEST_F(GroupArguments, of_an_earlier_release_stay_without_effect_through_an_expo
     EXPECT_TRUE(check_auto_ack(imported(), {}));
     metadata::QueueDef redeclared = imported();
     redeclared.arguments.set("x-group-by", "another");
-    EXPECT_FALSE(find_inequivalence(imported(), redeclared, catalogue_.cluster()));
+    EXPECT_FALSE(find_inequivalence(imported(), redeclared));
   }
 }
 
@@ -73,13 +71,6 @@ TEST_F(GroupArguments, keep_their_meaning_in_the_export_of_one_virtual_host) {
                         by_key_ + "}}]}"),
             "");
   EXPECT_FALSE(has_groups());
-}
-
-TEST_F(GroupArguments, need_the_feature_flag_only_to_take_effect) {
-  flags_.clear();
-  EXPECT_THAT(import_anew(export_of("0.6.0", by_key_)),
-              testing::HasSubstr("needs the feature flag message_groups"));
-  EXPECT_EQ(import_anew(export_of("0.5.0", by_key_)), "");
 }
 
 }  // namespace

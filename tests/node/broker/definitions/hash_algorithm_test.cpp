@@ -21,7 +21,6 @@ class HashAlgorithmTest : public testing::Test {
     catalogue_ = metadata::Catalogue();
     metadata::PutVhost vhost;
     vhost.def.name = "/";
-    EXPECT_TRUE(catalogue_.apply(metadata::PutCluster{{std::string(16, 'c'), "own", flags_}}));
     EXPECT_TRUE(catalogue_.apply(vhost));
     const auto commands = import_definitions(document, catalogue_, options_);
     if (!commands) return commands.error().text;
@@ -55,7 +54,6 @@ class HashAlgorithmTest : public testing::Test {
     return {"/", "ring", queue, true, "1", {}};
   }
 
-  std::vector<std::string> flags_{"rabbitmq_hashes"};
   metadata::Catalogue catalogue_;
   ImportOptions options_;
 };
@@ -117,15 +115,6 @@ TEST_F(HashAlgorithmTest, TheArgumentChoosesAndMustMatchInALaterDeclaration) {
   EXPECT_FALSE(find_inequivalence(ring(), again));
   again.arguments.set("x-hash-algorithm", "rabbitmq");
   EXPECT_THAT(find_inequivalence(ring(), again).value_or(""), HasSubstr("x-hash-algorithm"));
-}
-
-TEST_F(HashAlgorithmTest, RabbitMqsAlgorithmWaitsForItsFeatureFlag) {
-  flags_.clear();
-  ASSERT_EQ(import_anew(ring_document("")), "");
-  EXPECT_EQ(ring().hash_algorithm, HashAlgorithm::warren);
-  EXPECT_EQ(catalogue_.bindings_from("/", "ring").at(0).rank, 0U);
-  EXPECT_THAT(import_anew(ring_document("", R"("hash_algorithm": "rabbitmq",)")),
-              HasSubstr("rabbitmq_hashes"));
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ using metadata::CompatLevel;
 class LevelOfAnImport : public testing::Test {
  protected:
   LevelOfAnImport() {
-    run(metadata::PutCluster{{std::string(16, 'c'), "own", {"compat_level"}}});
+    run(metadata::PutCluster{{std::string(16, 'c'), "own", {"compat_level", "compat_level_4_3"}}});
     metadata::PutVhost vhost;
     vhost.def.name = "/";
     run(vhost);
@@ -42,22 +42,10 @@ class LevelOfAnImport : public testing::Test {
 };
 
 TEST_F(LevelOfAnImport, AnEmptyClusterTakesTheLevel43) {
-  run(metadata::PutCluster{{"", "", {"compat_level_4_3"}}});
   import(R"("rabbitmq_version": "4.10.1")", "q");
   EXPECT_EQ(of_cluster(), CompatLevel::v4_3);
   EXPECT_EQ(of_queue("q"), CompatLevel::v4_3);
   EXPECT_THAT(import(rabbitmq4_, "later"), testing::HasSubstr("count returns in another way"));
-}
-
-TEST_F(LevelOfAnImport, TheLevel43NeedsItsFlag) {
-  import(R"("rabbitmq_version": "4.3.0")", "q");
-  EXPECT_EQ(of_cluster(), CompatLevel::v4_2);
-  metadata::PutCluster put;
-  put.def.choose_level(CompatLevel::v4_3);
-  EXPECT_FALSE(catalogue_.apply(put));
-  EXPECT_FALSE(
-      import_definitions(R"({"queues": [{"vhost": "/", "name": "other", "compat_level": "4.3"}]})",
-                         catalogue_, options_));
 }
 
 TEST_F(LevelOfAnImport, AnEmptyClusterTakesTheLevelOfTheDocument) {

@@ -150,26 +150,6 @@ TEST_F(PolicyIndexTest, the_log_hears_once_of_a_policy_that_is_passed_over) {
                 "or to any other classic queue: that type does not support delivery-limit"});
 }
 
-TEST_F(PolicyIndexTest, new_keys_and_arguments_wait_for_their_feature_flag) {
-  const auto policy = [](const char* definition, bool is_operator = false) {
-    return metadata::PutPolicy{{"/", "p", ".*", "all", definition, 0, is_operator}};
-  };
-  metadata::DeclareExchange delayed;
-  delayed.def.type = "direct";
-  delayed.def.arguments.set("x-delayed-exchange", true);
-  const std::vector<metadata::Command> commands{policy(R"({"stream-filter-size-bytes":32})"),
-                                                policy(R"({"x-message-deduplication":true})"),
-                                                policy(R"({"x-cache-size":"5"})"),
-                                                policy(R"({"initial-cluster-size":0})"),
-                                                policy(R"({"queue-master-locator":"balanced"})"),
-                                                policy(R"({"queue-version":2})", true),
-                                                delayed};
-  for (const auto& command : commands) EXPECT_FALSE(check_admission(command, catalogue_));
-  EXPECT_TRUE(check_admission(policy(R"({"queue-version":2,"max-length":1})"), catalogue_));
-  change(metadata::PutCluster{{std::string(16, 'c'), "rabbit@a", {"extended_arguments"}}});
-  for (const auto& command : commands) EXPECT_TRUE(check_admission(command, catalogue_));
-}
-
 TEST_F(PolicyIndexTest, one_object_has_a_limit_of_size) {
   metadata::PutParameter parameter{{"", "", "large", std::string(kObjectBytesMax + 1, '1')}};
   const auto refused = check_admission(parameter, catalogue_);

@@ -1,12 +1,13 @@
 // Declares against what a real broker answered; row ids are those of the acceptance list.
 
 #include "node/broker/policies/queue_arguments.h"
-#include "node/queues/stream/stream_start.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdlib>
 #include <sstream>
+
+#include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
 namespace {
@@ -57,11 +58,14 @@ TEST(QueueArguments, QUE09_to_QUE29_every_type_and_value) {
     SCOPED_TRACE(line);
     const auto space = line.find(' '), equal = line.find('='), arrow = line.find(" => ");
     ASSERT_NE(arrow, line.npos);
-    const std::string type = line.substr(0, space), argument = line.substr(space + 1, equal - space - 1);
+    const std::string type = line.substr(0, space),
+                      argument = line.substr(space + 1, equal - space - 1);
     std::string expected = line.substr(arrow + 4);
     // Classic queues take this argument here, so its value is checked as for a quorum queue.
     if (line.starts_with("classic x-dead-letter-strategy=-1 "))
-      expected = "invalid arg 'x-dead-letter-strategy' for queue 'q' in vhost '/': {unacceptable_type,signedint}";
+      expected =
+          "invalid arg 'x-dead-letter-strategy' for queue 'q' in vhost '/': "
+          "{unacceptable_type,signedint}";
     QueueDef def = durable(QueueType::classic);
     if (argument != "x-queue-type") def.arguments.set("x-queue-type", type);
     if (argument == "x-dead-letter-routing-key" && type != "stream")
@@ -156,8 +160,8 @@ TEST(QueueArguments, ranges_at_their_ends) {
   EXPECT_FALSE(declare(stream));
   EXPECT_EQ(parse_max_age_ms("1Y"), 365LL * 86400 * 1000);
   EXPECT_EQ(parse_max_age_ms("15m"), 15LL * 60 * 1000);
-  for (const char* bad : {"", "h", "0s", "1W", "15mm", "-1h", "1 h", "99999999999999999999Y",
-                          "9223372036854775807Y"})
+  for (const char* bad :
+       {"", "h", "0s", "1W", "15mm", "-1h", "1 h", "99999999999999999999Y", "9223372036854775807Y"})
     EXPECT_EQ(parse_max_age_ms(bad), std::nullopt) << bad;
 }
 
@@ -215,11 +219,11 @@ TEST(QueueArguments, EXC08_alternate_exchange_is_text) {
 
 TEST(QueueArguments, QUE05_QUE08_equivalence_codes) {
   QueueDef existing = durable(QueueType::classic), requested = existing;
-  EXPECT_TRUE(check_equivalence(existing, requested, {}));
+  EXPECT_TRUE(check_equivalence(existing, requested));
   requested.durable = false;
-  EXPECT_EQ(check_equivalence(existing, requested, {}).error().code, Errc::conflict);
+  EXPECT_EQ(check_equivalence(existing, requested).error().code, Errc::conflict);
   requested.exclusive = true;
-  const auto locked = check_equivalence(existing, requested, {});
+  const auto locked = check_equivalence(existing, requested);
   EXPECT_EQ(locked.error().code, Errc::already_exists);
   EXPECT_EQ(locked.error().text,
             "cannot obtain exclusive access to locked queue 'q' in vhost '/'. It could be "

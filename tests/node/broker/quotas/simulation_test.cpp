@@ -28,17 +28,13 @@ class QuotaCluster : public ClusterTest {
 
   QuotaCluster() : ClusterTest(3) {}
 
-  void enable_flag() { everywhere(metadata::PutCluster{{std::string(16, 'c'), "t", {"quotas"}}}); }
   static metadata::PutVhost limited_vhost(QuotaLimits limits) {
     metadata::PutVhost put;
     put.def.name = "/";
     put.def.limits = std::move(limits);
     return put;
   }
-  void limit(QuotaLimits limits) {
-    enable_flag();
-    everywhere(limited_vhost(std::move(limits)));
-  }
+  void limit(QuotaLimits limits) { everywhere(limited_vhost(std::move(limits))); }
   Source& add_source(MemberId id, Millis every_ms = 0, std::size_t size = 10) {
     const std::string frames = publish_frame(1, Pub{"amq.fanout", "", std::string(size, 'x')});
     return sources_.emplace_back(Source{id, &client_on(id), every_ms, frames});
@@ -131,7 +127,6 @@ TEST_F(QuotaCluster, ALightPublisherKeepsItsRateBesideHeavyOnesOnAnyNode) {
 }
 
 TEST_F(QuotaCluster, TheBytesOfAUserCountOverAllNodesAlsoInLargeMessages) {
-  enable_flag();
   metadata::PutUser guest{*broker(1).catalogue().find_user("guest"), false};
   guest.def.limits["max-publish-byte-rate"] = 4'000;
   everywhere(guest);
@@ -181,26 +176,6 @@ TEST_F(QuotaCluster, RequestsWaitInOrderUpToTheirNumberAndTime) {
   limit({});
   run(500);
   EXPECT_EQ(admitted, (std::vector<int>{0, 1, 2}));
-}
-
-TEST_F(QuotaCluster, WithoutTheFeatureFlagNoLimitIsAcceptedAndNoReportIsSent) {
-  std::optional<Result<void>> answer;
-  broker(1).apply(limited_vhost({{"max-publish-rate", 5}}),
-                  [&](const Result<void>& result) { answer = result; });
-  settle();
-  ASSERT_TRUE(answer && !*answer);
-  EXPECT_EQ(answer->error().text,
-            "the limit max-publish-rate needs the feature flag quotas, which is not enabled");
-  everywhere(limited_vhost({{"max-queues", 5}}));
-  const auto report = [&] {
-    broker(1).clients().quotas().usage().report(UsageKind::rate_use, {{"x", 7}});
-    broker(1).clients().quotas().send_usage();
-    settle();
-    return broker(2).clients().quotas().usage().total(UsageKind::rate_use, "x");
-  };
-  EXPECT_EQ(report(), 0U);
-  enable_flag();
-  EXPECT_EQ(report(), 7U);
 }
 
 class QuotaFaults : public QuotaCluster, public ::testing::WithParamInterface<std::uint64_t> {};

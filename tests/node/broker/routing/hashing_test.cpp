@@ -224,13 +224,11 @@ TEST_F(HashingTest, Exc15LocalRandomRules) {
 
 TEST_F(HashingTest, KnownTypes) {
   for (const char* good : {"direct", "fanout", "topic", "headers", "x-consistent-hash",
-                           "x-modulus-hash", "x-random", "x-local-random"})
-    EXPECT_TRUE(check_exchange_type(good, {})) << good;
-  for (const char* bad : {"", "Direct", "nope", "x-recent-history", "x-delayed-message"})
-    EXPECT_FALSE(check_exchange_type(bad, {})) << bad;
-  const std::vector<std::string> flags{"delayed_messages"};
-  EXPECT_TRUE(check_exchange_type("x-delayed-message", flags));
-  EXPECT_FALSE(check_exchange_type("x-message-deduplication", flags));
+                           "x-modulus-hash", "x-random", "x-local-random",
+                           "x-delayed-message", "x-message-deduplication"})
+    EXPECT_TRUE(check_exchange_type(good)) << good;
+  for (const char* bad : {"", "Direct", "nope", "x-recent-history"})
+    EXPECT_FALSE(check_exchange_type(bad)) << bad;
 }
 
 }  // namespace

@@ -244,7 +244,7 @@ TEST_F(VhostRouterTest, UnknownTypeRoutesNowhere) {
   bind("x", "q");
   EXPECT_EQ(route("x", ""), Names{});
   EXPECT_EQ(last, Routed::ok);
-  EXPECT_FALSE(check_exchange_type("x-unheard-of", {}));
+  EXPECT_FALSE(check_exchange_type("x-unheard-of"));
 }
 
 }  // namespace

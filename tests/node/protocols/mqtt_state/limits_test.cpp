@@ -8,9 +8,6 @@ namespace {
 class MqttLimitsTest : public StateCluster {
  protected:
   void limit(const char* name, std::int64_t most) {
-    metadata::PutCluster cluster{broker(1).catalogue().cluster()};
-    cluster.def.flags.emplace_back("quotas");
-    everywhere(cluster);
     metadata::PutVhost put;
     put.def.name = "/";
     put.def.limits[name] = most;

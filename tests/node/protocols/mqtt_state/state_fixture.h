@@ -73,8 +73,7 @@ class StateCluster : public test::ClusterTest {
                       return std::make_unique<Env>(std::move(group), std::move(disc), deaths);
                     }),
         deaths_(deaths) {
-    everywhere(metadata::PutCluster{
-        {std::string(16, 'c'), "test", {"delayed_messages", "mqtt", "native_messages"}}});
+    everywhere(metadata::PutCluster{{std::string(16, 'c'), "test"}});
     for (Node& each : nodes_) {
       everywhere(metadata::PutMember{{each.id, std::string(16, static_cast<char>(each.id)),
                                       "rabbit@n" + std::to_string(each.id)}});
