@@ -280,8 +280,7 @@ void ClientConsumer::pump(Millis now) {
   wants_pump_ = false;
   pace_acknowledgements(now);
   const bool is_crowded =
-      has_work && !buffer_.empty() && sink_->room() == 0 && !spec_.no_ack && !all_.is_stream() &&
-      (!proxy_.way_.remote || proxy_.way_.remote->link().peer_release().limits_deliveries());
+      has_work && !buffer_.empty() && sink_->room() == 0 && !spec_.no_ack && !all_.is_stream();
   if (!is_crowded) {
     give_back_at_ = 0;
   } else if (give_back_at_ == 0) {

@@ -10,8 +10,6 @@ namespace {
 
 using ConsumerState = ClientConsumer::State;
 
-/// A leader commits an acknowledgement, or is deposed, long before this has passed.
-constexpr Millis kSettledKeptMs = 3'000;
 constexpr Bound<std::size_t> kCancelledInSlice{"cancelled consumers", 512, 1};
 constexpr Millis kDrainPeriodMs = 5'000, kDrainCheckMs = 50;
 
@@ -94,8 +92,7 @@ void ClientConsumers::release(HolderId holder) {
   if (!held.empty() && !is_stream() && !proxy_.deleted_) {
     const bool fails = proxy_.def().level >= metadata::CompatLevel::v4_3;
     const std::size_t before = settlements_.weight();
-    settlements_.returns().add_all(std::move(held), fails ? Settle::failed : Settle::requeue,
-                                   proxy_.serving_);
+    settlements_.returns().add_all(std::move(held), fails ? Settle::failed : Settle::requeue);
     note_remembered(before);
   }
   if (proxy_.serving_ || gone)
@@ -145,8 +142,7 @@ void ClientConsumers::ask_for_confirmation() {
   proxy_.way_.queue->ask_settled([this, epoch = proxy_.epoch_](const Asked<bool>& answer) {
     if (epoch != proxy_.epoch_) return;
     if (answer.error == QueueError::home_down) return proxy_.lose_leader();
-    if (answer.value) return forget_confirmed();
-    forget_at_ = host_.steady_ms() + kSettledKeptMs;
+    forget_confirmed();
   });
 }
 
@@ -154,7 +150,6 @@ void ClientConsumers::forget_confirmed() {
   const bool was_full = !settlements_.has_room();
   settlements_.forget_asked();
   awaits_confirmation_ = false;
-  forget_at_ = 0;
   if (settlements_.weight() >= PendingSettlements::kWorthAsking)
     host_.want_proxy_pump(proxy_.def_->uid, 0);
   if (was_full) each([](ClientConsumer& consumer) { consumer.resume(); });
@@ -164,9 +159,7 @@ void ClientConsumers::forget_confirmed() {
 
 bool ClientConsumers::begin_drain(const LeaderWay& next) {
   const auto can_drain = [&](const pipe::RemoteQueue& way) {
-    return answers(way) &&
-           (!next.remote || (&next.remote->link() != &way.link() &&
-                             next.remote->link().peer_release().resumes_consumers()));
+    return answers(way) && (!next.remote || &next.remote->link() != &way.link());
   };
   if (former_) {  // The consumers have not subscribed at the leader in between.
     if (!can_drain(*former_)) end_drain();
@@ -238,19 +231,13 @@ void ClientConsumers::on_leader_lost() {
   deferred_.clear();
   settlements_.unmark_asked();
   awaits_confirmation_ = rights_.is_checking = false;
-  forget_at_ = 0;
   for (auto& [holder, consumer] : all_) consumer.detach(ConsumerState::attached);
 }
 
 void ClientConsumers::report(Attachment& attachment) {
-  // A leader of an earlier release withholds nothing for a node that reports late.
-  keeps_buffers_ &=
-      !proxy_.way_.remote || proxy_.way_.remote->link().peer_release().resumes_consumers();
   for (auto& [holder, consumer] : all_) consumer.report_held(attachment.holdings);
   report_waiting(attachment);
-  settlements_.claim(
-      !proxy_.way_.remote || proxy_.way_.remote->link().peer_release().takes_counts(),
-      attachment.holdings);
+  settlements_.claim(attachment.holdings);
 }
 
 /// Reports the consumers that have yet to subscribe, and their buffers once those are complete.
@@ -384,7 +371,6 @@ void ClientConsumers::pump() {
 }
 
 bool ClientConsumers::tick() {
-  if (forget_at_ != 0 && host_.steady_ms() >= forget_at_) forget_confirmed();
   ask_for_confirmation();
   if (awaits_confirmation_ || settlements_.weight() != 0) return true;
   settlements_ = {};

@@ -90,7 +90,7 @@ class ClientConsumers {
                        std::string_view headers);
   void remember(const Held& held, Settle how, const PendingReturns::Headers& headers) {
     const std::size_t before = settlements_.weight();
-    settlements_.add(held, how, headers, proxy_.serving_);
+    settlements_.add(held, how, headers);
     note_remembered(before);
   }
   void note_remembered(std::size_t weight_before);
@@ -117,7 +117,6 @@ class ClientConsumers {
   std::vector<LeaderCall> deferred_;              ///< made between a report and the leader's answer
 
   PendingSettlements settlements_;
-  Millis forget_at_{0};          ///< set if the leader is too old to confirm the settlements
   Position inherited_below_{0};  ///< clients may hold such deliveries of a former leader or session
 
   std::shared_ptr<pipe::RemoteQueue> former_;  ///< the way that is being drained

@@ -24,14 +24,12 @@ void HomedQueue::lose_leader() {
 
 void HomedQueue::on_session_changed() {
   if (deleted_ || check_session()) return;
-  const bool resumes = way_.remote->link().peer_release().resumes_consumers();
-  if (!resumes) consumers().abandon(QueueError::home_down);
   if (!way_.remote->reachable()) return consumers().answer_subscriptions(false);
   session_ = way_.remote->link().session();
   attached_ = serving_ = true;
   Attachment report{0, 0, {}};
   consumers().report(report);
-  if (resumes) host_.attach(leader_, def_->uid, term_, std::move(report));
+  host_.attach(leader_, def_->uid, term_, std::move(report));
   consumers().on_served();
 }
 

@@ -7,14 +7,14 @@
 
 namespace warren::broker {
 
-void PendingReturns::add(const Held& held, Settle how, const Headers& headers, bool sent) {
-  all_.push_back({{kNodeHolder, held.position, held.body_bytes, held.counts}, how, sent, headers});
+void PendingReturns::add(const Held& held, Settle how, const Headers& headers) {
+  all_.push_back({{kNodeHolder, held.position, held.body_bytes, held.counts}, how, headers});
   count_weight(all_.size() - 1);
 }
 
-void PendingReturns::add_all(HeldRing held, Settle how, bool sent) {
+void PendingReturns::add_all(HeldRing held, Settle how) {
   weight_ += held.size() * (sizeof(Return) / kUnitBytes);
-  released_.push_back({std::move(held), how, sent, all_.size()});
+  released_.push_back({std::move(held), how, all_.size()});
 }
 
 void PendingReturns::list_released() {
@@ -26,7 +26,6 @@ void PendingReturns::list_released() {
     released.held.each([&](const Held& held) {
       all_.push_back({{kNodeHolder, held.position, held.body_bytes, held.counts},
                       released.how,
-                      released.sent,
                       nullptr});
     });
   }
@@ -72,13 +71,10 @@ void PendingReturns::keep_last_of_each() {
   std::erase_if(all_, [](const Return& one) { return one.holding.position == 0; });
 }
 
-void PendingReturns::claim(bool takes_counts, std::vector<Holding>& holdings) {
+void PendingReturns::claim(std::vector<Holding>& holdings) {
   list_released();
   keep_last_of_each();
-  if (!takes_counts)
-    std::erase_if(all_, [](const Return& one) { return one.sent && !is_rejection(one.how); });
   for (Return& one : all_) {
-    if (!takes_counts && one.sent) one.how = Settle::reject;
     one.holding.claim = is_rejection(one.how) ? Claim::rejected : Claim::returned;
     holdings.push_back(one.holding);
   }
@@ -86,8 +82,6 @@ void PendingReturns::claim(bool takes_counts, std::vector<Holding>& holdings) {
 }
 
 void PendingReturns::settle_claimed(QueueEndpoint& leader) {
-  for (Return& one : all_) one.sent = true;
-  for (Released& released : released_) released.sent = true;
   const std::vector<Return> all = all_;  // the calls may bring about more returns
   std::vector<Position> run;
   for (std::size_t i = 0; i < all.size(); ++i) {

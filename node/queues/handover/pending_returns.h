@@ -20,17 +20,15 @@ class PendingReturns {
   /// Null stands for no headers. The deliveries of one settlement share them.
   using Headers = std::shared_ptr<const std::string>;
 
-  /// `sent`: a leader has been told.
-  void add(const Held& held, Settle how, const Headers& headers, bool sent);
+  void add(const Held& held, Settle how, const Headers& headers);
   /// Adds all deliveries of a holder that has gone, in constant time.
-  void add_all(HeldRing held, Settle how, bool sent);
+  void add_all(HeldRing held, Settle how);
   bool empty() const { return all_.empty() && released_.empty(); }
   /// The memory that they take, in units of kUnitBytes.
   std::size_t weight() const { return weight_; }
 
-  /// Adds the holdings for a new leader. A leader that does not take counts hears only of the
-  /// returns that no other leader was told, because it would count the others twice.
-  void claim(bool takes_counts, std::vector<Holding>& holdings);
+  /// Adds the holdings for a new leader.
+  void claim(std::vector<Holding>& holdings);
   /// Settles what was claimed, when that leader serves.
   void settle_claimed(QueueEndpoint& leader);
 
@@ -47,14 +45,12 @@ class PendingReturns {
   struct Return {
     Holding holding;  ///< it counts as held until it is claimed
     Settle how;
-    bool sent;
     Headers headers;
   };
 
   struct Released {
     HeldRing held;
     Settle how;
-    bool sent;
     std::size_t behind;  ///< so many of all_ came earlier
   };
 

@@ -19,18 +19,17 @@ class PendingSettlements {
   std::size_t weight() const { return plain_.size() + returns_.weight(); }
   bool has_room() const { return weight() < kMost; }
 
-  /// `is_sent`: a leader has been told.
-  void add(const Held& held, Settle how, const PendingReturns::Headers& headers, bool is_sent) {
+  void add(const Held& held, Settle how, const PendingReturns::Headers& headers) {
     if (how == Settle::ack || (how == Settle::reject && !headers))
       plain_.push_back({held.position, held.body_bytes,
                         how == Settle::ack ? Claim::acknowledged : Claim::rejected});
     else if (how != Settle::unseen)
-      returns_.add(held, how, headers, is_sent);
+      returns_.add(held, how, headers);
   }
   PendingReturns& returns() { return returns_; }
 
-  void claim(bool takes_counts, std::vector<Holding>& holdings) {
-    returns_.claim(takes_counts, holdings);
+  void claim(std::vector<Holding>& holdings) {
+    returns_.claim(holdings);
     for (const Plain& one : plain_)
       holdings.push_back(
           {kNodeHolder, one.position, one.body_bytes, Holding::kUnknownCounts, one.claim});

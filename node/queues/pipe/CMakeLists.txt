@@ -1,1 +1,1 @@
-warren_room(warren_pipe DEPS warren_base warren_metadata warren_queue warren_raft warren_stream)
+warren_room(warren_pipe DEPS warren_base warren_metadata warren_queue warren_raft)

@@ -89,11 +89,6 @@ class OpenRequests : private ByQueue<T> {
     this->erase(found);
     return done;
   }
-  /// The id of the holder's oldest request, or 0.
-  std::uint64_t oldest_of(std::uint64_t holder) const {
-    const auto found = by_holder_.lower_bound({holder, 0});
-    return found != by_holder_.end() && found->first == holder ? found->second : 0;
-  }
   /// Removes the requests of one holder for one queue, without answers.
   void drop(metadata::QueueUid uid, std::uint64_t holder) {
     for (auto next = by_holder_.lower_bound({holder, 0});

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/queues/pipe/earlier_releases.h"
-
 namespace warren::broker::pipe {
 
 namespace {
@@ -32,7 +30,6 @@ void ClientSide::subscribe(const metadata::QueueDef& queue, ConsumerSpec spec, C
                 }
                 done(error);
               });
-  EarlierHome(*this).adapt(spec);
   Out out = op(Op::subscribe);
   out.num(id);
   out.num(queue.uid);
@@ -64,7 +61,7 @@ void ClientSide::renew_grant(HolderId holder, Flow& flow, bool is_urgent) {
   const std::uint64_t room = flow.sink->room();
   if (room == 0) (void)flow.sink->can_take();  // A sink that has refused resumes when it has room.
   const Grant& last = flow.granted;
-  const Grant next{room == ConsumerSink::kNoLimit ? room : EarlierHome(*this).delivery_limit(flow.deliveries + room),
+  const Grant next{room == ConsumerSink::kNoLimit ? room : flow.deliveries + room,
                    std::max(last.freed_bytes, flow.bytes - std::min<std::uint64_t>(flow.bytes, flow.sink->buffered_bytes())),
                    flow.permit.wanted == 0 ? 0 : permits_.grant(flow.permit, *flow.sink)};
   const std::uint64_t unused = last.deliveries - std::min(last.deliveries, flow.deliveries);
@@ -73,10 +70,8 @@ void ClientSide::renew_grant(HolderId holder, Flow& flow, bool is_urgent) {
                                 : (room == 0 ? unused != 0 : unused <= room / 2) ||
                                       freed >= permits_.window(options_.consumer_window) / 4;
   if (!is_due && next.permit == 0) return;
-  if (!EarlierHome(*this).send_grant(flow.uid, holder, last, next)) {
-    Out out = op(Op::grant);
-    for (const std::uint64_t number : {holder, next.deliveries, next.freed_bytes, next.permit}) out.num(number);
-  }
+  Out out = op(Op::grant);
+  for (const std::uint64_t number : {holder, next.deliveries, next.freed_bytes, next.permit}) out.num(number);
   flow.granted = next;
 }
 
@@ -99,22 +94,18 @@ bool ClientSide::on_deliver(Op op, In& in, const BlockRef& block) {
   const Delivery d = kept_records_.take_delivery(op, in, block);
   if (!in.ok()) return false;
   const auto found = consumers_.find(d.holder);
-  if (found == consumers_.end()) {  // released; the home node takes it back
-    EarlierHome(*this).answer_query(d);
-    return true;
-  }
+  if (found == consumers_.end()) return true;  // released; the home node takes it back
   Flow& flow = found->second;
   ++flow.deliveries;
   flow.bytes += d.message.record_size() + kDeliveryCost;
   flow.permit.charge.clear();
-  if (!EarlierHome(*this).pass_notice(d, *flow.sink)) flow.sink->deliver(d);
+  flow.sink->deliver(d);
   renew_grant(d.holder, flow);
   return true;
 }
 
 void ClientSide::send_request(metadata::QueueUid uid, HolderId holder, const LeaderRequest& asked, const OnReply& done) {
   if (!reachable_) return done ? done({QueueError::home_down}) : void();
-  if (EarlierHome(*this).send_request(uid, holder, asked, done)) return;
   const std::uint64_t id = !done ? 0 : request(uid, holder, [done](QueueError error, In& in, const BlockRef&) {
     const std::uint8_t flags = in.u8();
     done({error, (flags & 1) != 0, std::string(in.text()), (flags & 2) != 0});
@@ -129,7 +120,6 @@ void ClientSide::send_request(metadata::QueueUid uid, HolderId holder, const Lea
 void ClientSide::settle(metadata::QueueUid uid, HolderId holder, std::span<const Position> positions,
                         Settle how, std::string_view headers) {
   if (!reachable_) return;
-  if (holder == kNodeHolder) holder = EarlierHome(*this).holder_of_repeated(is_rejection(how));
   while (!positions.empty()) {
     const auto part = positions.first(std::min<std::size_t>(positions.size(), kPositionsTogether));
     positions = positions.subspan(part.size());

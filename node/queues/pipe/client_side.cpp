@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/part_records.h"
 #include "node/queues/pipe/terms_wire.h"
 
@@ -72,7 +71,7 @@ void ClientSide::publish(const metadata::QueueDef& queue, PublishBatch& batch,
 
 /// Each replicated queue gets a batch of its own, but the batches of one publish have one block.
 bool ClientSide::follows_same_block(const Unanswered& entry) {
-  if (!link_.peer_release().takes(Op::same_block) || last_cut_ != link_.cuts()) return false;
+  if (last_cut_ != link_.cuts()) return false;
   const Unanswered* last = unanswered_.find(last_written_);
   return last != nullptr && last->block == entry.block;
 }
@@ -96,7 +95,7 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
     }
   }
   const std::uint64_t sequence = entry.batch->origin.sequence;
-  const Op sequenced = entry.batch->is_unconfirmed ? EarlierHome(*this).adapt(Op::publish_unconfirmed) : Op::publish_next;
+  const Op sequenced = entry.batch->is_unconfirmed ? Op::publish_unconfirmed : Op::publish_next;
   Out out = op(sequence == 0 ? Op::publish : sequenced);
   out.num(part.uid);
   if (sequence != 0) out.num(sequence);
@@ -209,7 +208,7 @@ void ClientSide::get(metadata::QueueUid uid, HolderId holder, bool no_ack,
   out.num(id);
   out.num(uid);
   out.num(holder);
-  out.u8(static_cast<std::uint8_t>(no_ack ? EarlierHome(*this).adapt(GetMode::node_settles) : GetMode::client_settles));
+  out.u8(static_cast<std::uint8_t>(no_ack ? GetMode::node_settles : GetMode::client_settles));
 }
 
 void ClientSide::fail_requests(const std::vector<std::uint64_t>& ids, QueueError error) {
@@ -316,7 +315,6 @@ void ClientSide::leave(metadata::QueueUid uid, bool drains) {
 
 void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment) {
   if (!reachable_) return;
-  if (EarlierHome(*this).send_report(uid, term, attachment)) return;
   Out out = op(Op::report);
   out.num(uid);
   out.num(term);
@@ -440,8 +438,7 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
     case Op::cancelled: {
       const HolderId holder = in.num();
       if (!in.ok()) return false;
-      consumers_.find(holder) == consumers_.end() ? EarlierHome(*this).fail_query(holder, QueueError::home_down)
-                                                  : cancel_consumers({holder});
+      cancel_consumers({holder});
       return true;
     }
     case Op::notice: {

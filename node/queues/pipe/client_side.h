@@ -73,7 +73,6 @@ class ClientSide {
   std::size_t consumers() const { return consumers_.size(); }
 
  private:
-  friend class EarlierHome;
   friend class DeadlineQuestion;
 
   using Part = PublishPart;

@@ -14,13 +14,9 @@ void DeadlineQuestion::send(ClientSide::Answer done) const {
     next.validity_.extend();
     next.send(done);
   };
-  // An id needs a feature flag, which proves the release before the peer's hello has come.
-  const std::uint64_t number = request_.id().sequence;
-  if (number == 0 && !side_.link().peer_release().takes(Op::ask_until))
-    return side_.ask(uid_, question_, std::move(answered));
   Out out = side_.write_question(Op::ask_until, uid_, question_, std::move(answered));
   out.num(static_cast<std::uint64_t>(side_.host_.pipe_wall_ms() + validity_.ms()));
-  out.num(number);
+  out.num(request_.id().sequence);
 }
 
 }  // namespace warren::broker::pipe

@@ -7,7 +7,7 @@ namespace warren::broker::pipe {
 
 bool DeliveryPermits::tell_limits() {
   const DeliveryLimits limits = host_.delivery_limits();
-  if (limits == told_ || !link_.peer_release().takes(Op::delivery_limits)) return false;
+  if (limits == told_ || !link_.open()) return false;
   told_ = limits;
   if (link_.full()) link_.cut();
   if (link_.out().empty()) host_.want_pipe_turn();

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/bound.h"
-#include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/home_side.h"
 
 namespace warren::broker::pipe {
@@ -123,24 +122,21 @@ void HomeSide::write_wants(HolderId holder, std::size_t bytes) {
 }
 
 void HomeSide::write_notice(HolderId holder, std::string_view notice) {
-  if (EarlierClient(*this).write_notice(holder, notice)) return;
   Out out = op(Op::notice);
   out.num(holder);
   out.text(notice);
 }
 
 void HomeSide::write_role(HolderId holder, RoleNotice notice) {
-  if (EarlierClient(*this).write_role(holder, notice)) return;
   Out out = op(Op::role);
   out.num(holder);
   out.num(notice.number);
   out.u8(notice.is_active ? 1 : 0);
 }
 
-bool HomeSide::on_grant(Op op, In& in) {
-  const auto [holder, grant] =
-      op == Op::grant ? std::pair<HolderId, Grant>{in.num(), {in.num(), in.num(), in.num()}}
-                      : EarlierClient(*this).take_grant(op, in);
+bool HomeSide::on_grant(In& in) {
+  const HolderId holder = in.num();
+  const Grant grant{in.num(), in.num(), in.num()};
   const auto found = consumers_.find(holder);
   if (!in.ok() || found == consumers_.end()) return in.ok();
   found->second->set_grant(grant);

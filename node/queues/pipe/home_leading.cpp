@@ -2,7 +2,6 @@
 #include <utility>
 
 #include "base/bound.h"
-#include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/home_side.h"
 
 namespace warren::broker::pipe {
@@ -39,10 +38,10 @@ void HomeSide::tell_fault(metadata::QueueUid uid, const FaultNotice& notice) {
   out.text(notice.cause);
 }
 
-bool HomeSide::on_attach(In& in, Op op) {
+bool HomeSide::on_report(In& in) {
   const metadata::QueueUid uid = in.num();
   const std::uint64_t term = in.num();
-  Attachment attachment = op == Op::report ? take_report(in) : EarlierClient::take_report(op, in);
+  Attachment attachment = take_report(in);
   attachment.incarnation = incarnation_;
   Subscribers& subscribers = attachment.subscribers;
   if (!in.ok()) return false;

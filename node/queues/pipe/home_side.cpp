@@ -5,19 +5,12 @@
 
 #include "cluster/metadata/catalogue.h"
 #include "node/message/added_headers.h"
-#include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/publish_part.h"
 #include "node/queues/pipe/terms_wire.h"
 
 namespace warren::broker::pipe {
 
 namespace {
-
-QueueStats stats_for_peer(const ServedQueue& queue, PeerRelease peer) {
-  QueueStats stats = queue.stats();
-  stats.has_priorities = stats.has_priorities && peer.takes_priority_flag();
-  return stats;
-}
 
 /// The queues here compare a message's time with this node's clock, so it is not left to another one.
 BlockRef arrived(BlockRef block, Millis wall_ms) {
@@ -50,7 +43,6 @@ Out HomeSide::op(Op op) {
 void HomeSide::answer(std::uint64_t request, QueueError error, std::string_view value, const Delivery* with,
                       metadata::QueueUid uid) {
   const std::string_view record = with != nullptr ? with->message.record() : std::string_view();
-  error = EarlierClient(*this).adapt(error);
   link_.prepare(record.size());
   Out out = op(Op::answer);
   out.num(request);
@@ -209,7 +201,7 @@ void HomeSide::end_turn() {
     }
   }
   if (answers_.empty()) return;
-  if (!refusals_.empty() && link_.peer_release().takes(Op::refused)) tell_reasons();
+  if (!refusals_.empty()) tell_reasons();
   Out out = op(Op::answered);
   out.num(answers_.size());
   for (const std::uint64_t id : answers_) {
@@ -257,7 +249,7 @@ void HomeSide::write_cancelled(HolderId holder) {
 }
 
 void HomeSide::write_active(HolderId holder, bool active) {
-  if (link_.peer_release().takes(Op::active)) op(active ? Op::active : Op::inactive).num(holder);
+  op(active ? Op::active : Op::inactive).num(holder);
 }
 
 bool HomeSide::on_subscribe(In& in) {
@@ -272,22 +264,20 @@ bool HomeSide::on_subscribe(In& in) {
     return true;
   }
   // A consumer of a former leader is never refused, because its client would not subscribe again. Nor is a
-  // request of the stream protocol, which names no connection, or of a peer that does not know this error.
-  if (!spec.again && spec.connection != 0 && link_.peer_release().takes(QueueError::no_memory) && !peer_memory_.charges.admits(host_.consumer_account(), spec.connection)) {
+  // request of the stream protocol, which names no connection.
+  if (!spec.again && spec.connection != 0 && !peer_memory_.charges.admits(host_.consumer_account(), spec.connection)) {
     answer(request, QueueError::no_memory);
     return true;
   }
   const HolderId holder = spec.holder;
   spec.holder = mapped(holder);
   spec.node = peer_;
-  EarlierClient::adapt(spec);
   consumers_.emplace(holder, std::make_unique<HomeConsumer>(*this, uid, holder, options_.consumer_window, request));
   consumers_.at(holder)->charge.emplace(peer_memory_.charges, host_.consumer_account(), spec.connection);
   in_session(uid, [this, request, uid, holder, spec](const std::shared_ptr<ServedQueue>& queue) {
     const auto found = consumers_.find(holder);
     if (found == consumers_.end() || found->second->request() != request)
       return answer(request, QueueError::gone);  // given up meanwhile
-    if (queue && EarlierClient(*this).serve_query(*queue, request, holder, spec)) return;
     HomeConsumer& sink = *found->second;
     const QueueError error = queue ? queue->subscribe(spec, sink) : missing(uid);
     std::string value;
@@ -306,12 +296,12 @@ bool HomeSide::on_get(In& in) {
   const metadata::QueueUid uid = in.num();
   HolderId holder = 0;
   if (!take_holder(in, holder)) return false;
-  const auto mode = static_cast<GetMode>(in.u8());
+  const bool no_ack = static_cast<GetMode>(in.u8()) == GetMode::node_settles;
   if (!in.ok()) return false;
-  in_session(uid, [this, request, uid, holder, mode](const std::shared_ptr<ServedQueue>& queue) {
+  in_session(uid, [this, request, uid, holder, no_ack](const std::shared_ptr<ServedQueue>& queue) {
     if (!queue) return answer(request, missing(uid));
     used_.insert(uid);
-    EarlierClient::get(*queue, mapped(holder), mode, [this, request, uid, session = session_](const GetResult& got) {
+    queue->get(mapped(holder), no_ack, [this, request, uid, session = session_](const GetResult& got) {
       if (session != session_) return;
       std::string value;
       Out out(value);
@@ -340,9 +330,7 @@ bool HomeSide::on_settle(In& in, bool with_headers) {
     headers = {};
   }
   // Nothing is held in a queue that is not known, and nothing of it was delivered.
-  const auto queue = host_.local_queues().local_queue(uid);
-  if (queue && !EarlierClient(*this).serve_settlement(*queue, holder, positions, how, headers))
-    queue->settle(mapped(holder), positions, how, headers);
+  if (const auto queue = host_.local_queues().local_queue(uid)) queue->settle(mapped(holder), positions, how, headers);
   return true;
 }
 
@@ -408,7 +396,7 @@ bool HomeSide::on_ask(In& in, Op op) {
     switch (question) {
       case Question::purge: return queue->purge(pending, later);
       case Question::settled: return queue->ask_settled(later);
-      case Question::stats: put_stats(out, stats_for_peer(*queue, link_.peer_release())); break;
+      case Question::stats: put_stats(out, queue->stats()); break;
       case Question::consumers: put_infos(out, queue->consumers()); break;
       case Question::touched: queue->touched(); break;
       case Question::pause: queue->set_paused(true); break;
@@ -461,12 +449,12 @@ bool HomeSide::on_op(Op op, In& in) {
     case Op::subscribe: return on_subscribe(in);
     case Op::get: return on_get(in);
     case Op::request: return on_request(in);
-    case Op::grant: case Op::credit: case Op::allow: case Op::permit: return on_grant(op, in);
+    case Op::grant: return on_grant(in);
     case Op::delivery_limits: return on_delivery_limits(in);
     case Op::settle:
     case Op::settle_with: return on_settle(in, op == Op::settle_with);
     case Op::ask: case Op::ask_until: return on_ask(in, op);
-    case Op::report: case Op::attach: case Op::attach_active: case Op::attach_counted: return on_attach(in, op);
+    case Op::report: return on_report(in);
     case Op::who_leads: {
       const metadata::QueueUid uid = in.num();
       if (in.ok()) host_.local_queues().on_who_leads(peer_, uid);
@@ -522,10 +510,7 @@ void HomeSide::on_loss(Loss) {
   ++session_;
   host_.local_queues().on_session_lost(peer_);
   for (const auto uid : std::exchange(used_, {}))
-    if (auto queue = host_.local_queues().local_queue(uid)) {
-      queue->suspend_node(peer_, base_);
-      EarlierClient(*this).on_session_lost(*queue);
-    }
+    if (auto queue = host_.local_queues().local_queue(uid)) queue->suspend_node(peer_, base_);
   consumers_.clear();
   starved_.holders.clear();
   peer_memory_.limits = {};

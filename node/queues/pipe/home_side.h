@@ -41,7 +41,6 @@ class HomeConsumer final : public ConsumerSink {
   Position begin() const { return begin_; }  ///< of a stream's consumer; 0 = it is not told
   metadata::QueueUid uid() const { return uid_; }
   std::uint64_t request() const { return request_; }  ///< the one that has subscribed it
-  const Grant& granted() const { return granted_; }
   void set_grant(const Grant& grant);
   /// The client's node has memory for a message of this size. 0 only ends the wait for a permit.
   void permit(std::size_t bytes);
@@ -133,8 +132,6 @@ class HomeSide {
   void settled(std::uint64_t id, PublishBatch& batch);
 
  private:
-  friend class EarlierClient;
-
   using Work = std::function<void(const std::shared_ptr<ServedQueue>&)>;
   struct Parked {
     Work work;
@@ -153,7 +150,7 @@ class HomeSide {
   void finish_batch();
   bool on_block(In& in, bool same);
   bool on_publish(In& in, Op op);
-  bool on_attach(In& in, Op op);
+  bool on_report(In& in);
   /// Why there is no queue of that uid here.
   QueueError missing(metadata::QueueUid uid) const {
     return host_.local_queues().led_elsewhere(uid) ? QueueError::home_down : QueueError::gone;
@@ -161,7 +158,7 @@ class HomeSide {
   /// Whether the uid names a subscription of this node that is gone or about to go. `queue` is null if there is none.
   bool has_ended(metadata::QueueUid uid, const ServedQueue* queue) const;
   bool on_subscribe(In& in);
-  bool on_grant(Op op, In& in);
+  bool on_grant(In& in);
   bool on_request(In& in);
   bool on_delivery_limits(In& in);
   void resume(HolderId holder, const HomeConsumer& consumer);

@@ -93,7 +93,6 @@ void Link::hello(bool ask, Millis now) {
   if (transport_ == nullptr) return;
   Frame frame = frame_of(FrameKind::hello);
   frame.ask = ask;
-  frame.version = kLatestVersion;
   if (ask) asked_at_ = now;
   told_ = received_;
   transport_->send(peer_, encode_frame(frame));
@@ -155,7 +154,6 @@ void Link::on_hello(const Frame& frame, Millis now) {
     // What the peer said before is old news, though it may arrive late.
     if (frame.from.incarnation < known_.incarnation) return;
     if (frame.from.incarnation == known_.incarnation && frame.from.session < known_.session) return;
-    version_ = frame.version;
     // A session that never opened has carried nothing: there is nothing to lose, and two sides that
     // begin anew at once would never agree if each of them did so again for the other.
     if (known_.incarnation != 0 && frame.from.incarnation != known_.incarnation)
@@ -165,7 +163,6 @@ void Link::on_hello(const Frame& frame, Millis now) {
     known_ = frame.from;
     changed = true;
   }
-  version_ = frame.version;
   const bool agreed = frame.about == me_;
   if (agreed) {
     if (!confirmed(frame.received)) return start_over(now);

@@ -6,7 +6,6 @@
 #include "cluster/replica/transport.h"
 #include "node/queues/pipe/message_assembly.h"
 #include "node/queues/pipe/outgoing_message.h"
-#include "node/queues/pipe/peer_release.h"
 #include "node/queues/pipe/wire.h"
 
 #include <deque>
@@ -93,7 +92,6 @@ class Link {
   /// The number of the frame that out() begins, and whether the peer has confirmed such a frame.
   std::uint64_t next_frame() const { return first_seq_ + outbox_.size(); }
   bool is_confirmed(std::uint64_t frame) const { return frame < first_seq_; }
-  PeerRelease peer_release() const { return {version_, opened_}; }
   std::uint64_t peer_incarnation() const { return known_.incarnation; }
   std::uint64_t session() const { return me_.session; }
 
@@ -106,7 +104,7 @@ class Link {
   bool confirmed(std::uint64_t received);
   void lose(Loss loss);
   void send_some();
-  Frame frame_of(FrameKind kind) const { return {kind, me_, known_, 0, received_, false, false, 1, {}}; }
+  Frame frame_of(FrameKind kind) const { return {kind, me_, known_, 0, received_, false, false, {}}; }
 
   raft::NodeId peer_;
   const LinkOptions& options_;
@@ -117,7 +115,6 @@ class Link {
   bool up_{false};        ///< our stream to the peer stands
   bool agreed_{false};    ///< since the stream stands, the peer told what it has
   bool opened_{false};
-  std::uint8_t version_{1};  ///< of the operations that the peer's last hello offered
   Millis asked_at_{0};
   unsigned unanswered_{0};  ///< hellos since the last agreement; in an open session, 1 while a dropped frame is requested
 

@@ -166,9 +166,6 @@ struct Pipes::Peer final : LinkUser {
   }
 
   void tell_gap(metadata::QueueUid uid) {
-    if (!link.peer_release().takes_gap_notices())
-      return all.host_.pipe_log().warning(LogArea::queue, "a subscriber on node {} has missed messages, and the "
-                                          "release of that node cannot tell it", all.host_.name_of(id));
     const metadata::ChangeClientState notice{.vhost = "", .expect = {{kGapNotice, uid}}};
     client.tell(Op::own, metadata::encode_command(notice), [this, uid](bool told) {
       if (!told) absent.note_gap(uid);
@@ -176,7 +173,7 @@ struct Pipes::Peer final : LinkUser {
   }
 
   void tell_memory_room() {
-    if (told_room == all.memory_room_ || !link.peer_release().takes(Op::memory) || !client.reachable()) return;
+    if (told_room == all.memory_room_ || !link.open() || !client.reachable()) return;
     told_room = all.memory_room_;
     std::string number;
     Out(number).num(told_room);
@@ -314,7 +311,7 @@ void FaultNotices::tell(metadata::QueueUid uid, const FaultNotice& notice, std::
 
 bool FaultNotices::reach(MemberId member) const {
   const auto found = pipes_.peers_.find(member);
-  return found != pipes_.peers_.end() && found->second->link.peer_release().takes(Op::fault);
+  return found != pipes_.peers_.end() && found->second->link.open();
 }
 
 void Pipes::ask_who_leads(metadata::QueueUid uid) {
@@ -336,7 +333,7 @@ bool Pipes::end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition,
   const Question question = !condition.empty    ? Question::end_unused
                             : !condition.unused ? Question::end_empty
                                                 : Question::end_unused_empty;
-  if (!at.link.peer_release().takes(question)) return false;
+  if (!at.link.open()) return false;
   const PendingRequest request(RequestKind::queue_deletion, condition.requester);
   DeadlineQuestion(at.client, uid, question, request).send([done = std::move(done)](QueueError refused, In& in, const BlockRef&) {
     QueueDeletion end{refused, {}, 0};

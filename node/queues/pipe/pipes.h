@@ -62,7 +62,7 @@ class Pipes {
   void queue_appeared(metadata::QueueUid uid);
   /// `was_here`: this node has served it.
   void queue_deleted(const metadata::QueueDef& def, bool was_here);
-  /// Has a queue deleted by the member that serves it, if the condition holds there. False: that member's release cannot.
+  /// Has a queue deleted by the member that serves it, if the condition holds there. False: no session is open.
   bool end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition, std::function<void(const QueueDeletion&)> done);
   /// Direct replies to channels of another node (CNS-23).
   /// False when that node is out of reach.
@@ -117,7 +117,7 @@ class Pipes {
 class FaultNotices {
  public:
   explicit FaultNotices(Pipes& pipes) : pipes_(pipes) {}
-  /// Whether a session is open, and the member's release confines the faults of queues.
+  /// Whether a session is open.
   bool reach(MemberId member) const;
   /// Tells `member`, or else all members, as far as notices reach them.
   void tell(metadata::QueueUid uid, const FaultNotice& notice, std::optional<MemberId> member = std::nullopt);

@@ -86,12 +86,11 @@ void RemoteQueue::purge(const PendingRequest& request,
 }
 
 void RemoteQueue::ask_settled(std::function<void(Asked<bool>)> done) {
-  if (!deleted_ && !side_.link().peer_release().takes(Question::settled)) return done({false});
   ask<bool>(Question::settled, std::move(done), [](In&) { return true; });
 }
 
 void RemoteQueue::await_letters(std::function<void(bool)> done) {
-  if (!side_.link().peer_release().takes(Question::letters_sent)) return done(true);
+  if (!side_.link().open()) return done(true);
   tell(Question::letters_sent,
        [done = std::move(done)](QueueError error) { done(error != QueueError::home_down); });
 }

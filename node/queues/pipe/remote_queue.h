@@ -44,8 +44,8 @@ class RemoteQueue final : public QueueEndpoint {
   void ask_depth(std::function<void(Asked<QueueDepth>)> done) override;
   void ask_stats(std::function<void(Asked<QueueStats>)> done) override;
   void ask_consumers(std::function<void(Asked<std::vector<ConsumerInfo>>)> done) override;
-  /// As PipeHost::await_letters(). An earlier release is not awaited. `done` may outlive this
-  /// object.
+  /// As PipeHost::await_letters(). A node without a session is not awaited. `done` may outlive
+  /// this object.
   void await_letters(std::function<void(bool is_served)> done);
   void touched() override { tell(Question::touched); }
   /// The same; `done` hears whether the queue did.

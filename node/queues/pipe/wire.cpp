@@ -1,7 +1,6 @@
 #include "node/queues/pipe/wire.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 namespace warren::broker::pipe {
@@ -24,34 +23,24 @@ std::uint64_t In::num() {
 namespace {
 
 constexpr std::uint8_t kAsk = 1, kMore = 2;
-/// Bit n of the flags offers version n, from 2 up to this one. A later version stands in the place of the hello's
-/// sequence number, which earlier releases ignore.
-constexpr std::uint8_t kLastFlaggedVersion = 7;
-
-unsigned version_flags(std::uint8_t version) {
-  return ((2U << std::min(version, kLastFlaggedVersion)) - 1) & ~unsigned{kAsk | kMore};
-}
-
-std::uint8_t offered_version(std::uint8_t flags, std::uint64_t number) {
-  const int flagged = std::countr_one(static_cast<std::uint8_t>(flags | kAsk | kMore)) - 1;
-  if (flagged < kLastFlaggedVersion) return static_cast<std::uint8_t>(flagged);
-  return static_cast<std::uint8_t>(std::clamp<std::uint64_t>(number, kLastFlaggedVersion, UINT8_MAX));
-}
+/// A node of 0.8.0 reads the version of the operations from these flags of a hello, and from its sequence number.
+constexpr std::uint8_t kHelloFlags = 0xfc, kHelloNumber = 9;
 
 }  // namespace
 
 std::string encode_frame(const Frame& frame) {
   std::string bytes;
   bytes.reserve(60 + frame.payload.size());
+  const bool is_hello = frame.kind == FrameKind::hello;
   Out out(bytes);
   out.u8(kVersion);
   out.u8(static_cast<std::uint8_t>(frame.kind));
-  out.u8(static_cast<std::uint8_t>((frame.ask ? kAsk : 0) | (frame.more ? kMore : 0) | version_flags(frame.version)));
+  out.u8(static_cast<std::uint8_t>((frame.ask ? kAsk : 0) | (frame.more ? kMore : 0) | (is_hello ? kHelloFlags : 0)));
   out.fixed(frame.from.incarnation);
   out.num(frame.from.session);
   out.fixed(frame.about.incarnation);
   out.num(frame.about.session);
-  out.num(frame.version > kLastFlaggedVersion ? frame.version : frame.seq);
+  out.num(is_hello ? kHelloNumber : frame.seq);
   out.num(frame.received);
   out.raw(frame.payload);
   return bytes;
@@ -73,7 +62,7 @@ std::optional<Frame> decode_frame(std::string_view bytes) {
   frame.kind = static_cast<FrameKind>(kind);
   frame.ask = (flags & kAsk) != 0;
   frame.more = (flags & kMore) != 0;
-  if (frame.kind == FrameKind::hello) frame.version = offered_version(flags, std::exchange(frame.seq, 0));
+  if (frame.kind == FrameKind::hello) frame.seq = 0;
   frame.payload = in.raw(in.remaining());
   if (frame.kind != FrameKind::data && !frame.payload.empty()) return std::nullopt;
   if (frame.kind == FrameKind::data && frame.seq == 0) return std::nullopt;
@@ -128,7 +117,6 @@ std::vector<Holding> take_holdings(In& in) {
   return out;
 }
 
-/// A report without this flag has the form of version 7.
 constexpr std::uint8_t kReportHasAges = 8;
 
 void put_report(Out& out, const Attachment& report) {

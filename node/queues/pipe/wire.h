@@ -1,7 +1,6 @@
 #pragma once
-// The bytes of a pipe between two nodes, version 1: frames of the link, and the operations inside
-// them. A message of a later version goes only to a peer whose hello names that version. Numbers are
-// LEB128 varints. Peers' bytes are input: readers validate, never assert.
+// The bytes of a pipe between two nodes: frames of the link, and the operations inside them. Numbers
+// are LEB128 varints. Peers' bytes are input: readers validate, never assert.
 
 #include "base/bytes.h"
 #include "base/varint.h"
@@ -85,7 +84,6 @@ struct Frame {
   std::uint64_t received{0};  ///< the sender has everything up to here
   bool ask{false};         ///< hello: wants one back
   bool more{false};        ///< data: the message goes on in the next frame
-  std::uint8_t version{1};  ///< hello: the sender takes the operations up to this version
   std::string_view payload;
 };
 
@@ -95,6 +93,7 @@ std::optional<Frame> decode_frame(std::string_view bytes);
 
 // ---- operations -------------------------------------------------------------------------------------
 
+/// Earlier releases have used the numbers 5, 11, 13, 14, 17 and 19.
 enum class Op : std::uint8_t {
   // from a client's node to the home node
   block = 1,        ///< id, how far below it the oldest without an answer is, bytes: the records
@@ -102,35 +101,29 @@ enum class Op : std::uint8_t {
   publish = 2,      ///< uid, n or 0 = every record of the block, n x (number, offset)
   subscribe = 3,    ///< request, uid, consumer
   unsubscribe = 4,  ///< request, uid, holder
-  credit = 5,       ///< before version 7: uid, holder, bytes
   get = 6,          ///< request, uid, holder, GetMode
   settle = 7,       ///< uid, holder, how, positions
   release = 8,      ///< uid, holder
   ask = 9,          ///< request, uid, what
   publish_next = 10,  ///< uid, number, then as publish: to a queue with several copies
-  attach = 11,      ///< uid, term, number of the first publish to come, holdings
   who_leads = 12,   ///< uid
-  attach_active = 13,  ///< version 2: as attach, then Subscribers: active (0 = not here), count, again, ever
-  allow = 14,       ///< versions 2 to 6: holder, how many deliveries it may get in all since it subscribed
-  same_block = 15,  ///< version 3: as block, without bytes: those of the last block in this message
-  settle_with = 16, ///< as settle, then the headers to add; needs the feature flag compat_level
-  attach_counted = 17,  ///< versions 5 and 6: as attach_active, then the counts of each holding
-  publish_unconfirmed = 18,  ///< version 6: as publish_next, for a client that has asked for no confirm
-  permit = 19,      ///< only version 6: holder, bytes: its next delivery may have this size
-  grant = 28,       ///< version 7: holder, Grant
-  request = 29,     ///< version 7: request or 0, uid, holder, LeaderRequest
-  report = 45,      ///< version 7: uid, term, Attachment
-  ask_until = 47,   ///< version 8: as ask, then a deadline (wall time), and the number of a purge or 0
-  terms = 48,       ///< terms_wire.h, for the preceding block; needs the feature flag atomic_transfers or deduplication_window
+  same_block = 15,  ///< as block, without bytes: those of the last block in this message
+  settle_with = 16, ///< as settle, then the headers to add
+  publish_unconfirmed = 18,  ///< as publish_next, for a client that has asked for no confirm
+  grant = 28,       ///< holder, Grant
+  request = 29,     ///< request or 0, uid, holder, LeaderRequest
+  report = 45,      ///< uid, term, Attachment
+  ask_until = 47,   ///< as ask, then a deadline (wall time), and the number of a purge or 0
+  terms = 48,       ///< terms_wire.h, for the preceding block
   // both ways
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token
   alarms = 22,      ///< node name, resources
   own = 23,         ///< request or 0, command: about a queue of the sender's own (metadata::NodeLocalQueues)
   own_wanted = 24,  ///< 0, "": all of those again
-  memory = 25,      ///< version 4: 0, a number as text: the sender's bytes below its watermark
-  usage = 26,       ///< 0, a report of the sender's use of limits; needs the feature flag quotas
-  delivery_limits = 27,  ///< version 6: the sender's DeliveryLimits: link_bytes, allowance
+  memory = 25,      ///< 0, a number as text: the sender's bytes below its watermark
+  usage = 26,       ///< 0, a report of the sender's use of limits
+  delivery_limits = 27,  ///< the sender's DeliveryLimits: link_bytes, allowance
   // from the home node to the client's node
   answered = 30,    ///< n, n x (id, rejected numbers)
   answer = 31,      ///< request, error, value
@@ -139,23 +132,21 @@ enum class Op : std::uint8_t {
   lost = 34,        ///< n, n x id: the queue's leader changed, nobody knows what became of them
   leads = 35,       ///< uid, term: the sender is the new leader, and wants to know who holds what
   serves = 36,      ///< uid, term: it has heard everybody
-  active = 37,      ///< version 2: holder: it is the queue's single active consumer
+  active = 37,      ///< holder: it is the queue's single active consumer
   inactive = 38,    ///< holder: it is no longer that consumer; only for queues from level 4.2 on
-  refused = 39,     ///< version 5: id, n, n x (number, uid, reason); before the answer to that block
-  wants = 40,       ///< version 6: holder, bytes: its next delivery needs a permit; 0 gives an unused permit back
-  // These three need the feature flag body_references.
+  refused = 39,     ///< id, n, n x (number, uid, reason); before the answer to that block
+  wants = 40,       ///< holder, bytes: its next delivery needs a permit; 0 gives an unused permit back
   deliver_kept = 41,   ///< as deliver; the receiver keeps the record under the next number, from 0
   deliver_again = 42,  ///< holder, the head of a delivery, the number of a kept record
   forget_kept = 43,
-  notice = 44,  ///< version 7: holder, bytes for ConsumerSink::on_notice
-  role = 46,    ///< version 7: holder, RoleNotice
-  fault = 60,   ///< version 9: uid, FaultState, term, wall time, cause: the sender's copy of the queue
+  notice = 44,  ///< holder, bytes for ConsumerSink::on_notice
+  role = 46,    ///< holder, RoleNotice
+  fault = 60,   ///< uid, FaultState, term, wall time, cause: the sender's copy of the queue
 };
 
 enum class GetMode : std::uint8_t {
   client_settles = 0,
-  removed = 1,       ///< before version 7: nobody settles the message
-  node_settles = 2,  ///< version 7
+  node_settles = 2,
 };
 
 /// All that a consumer's node allows the home node. The totals count from the subscription.
@@ -170,9 +161,9 @@ constexpr bool is_publish(Op op) { return op == Op::publish || op == Op::publish
 
 enum class Question : std::uint8_t {
   depth = 1, stats = 2, consumers = 3, purge = 4, touched = 5, pause = 6, resume = 7,
-  settled = 8,  ///< version 2: answered when what was settled before is durable
-  end_unused = 9, end_empty = 10, end_unused_empty = 11,  ///< version 2: delete the queue if it is so
-  letters_sent = 12,  ///< version 8: answered when a deletion no longer has to wait for dead letters
+  settled = 8,  ///< answered when what was settled before is durable
+  end_unused = 9, end_empty = 10, end_unused_empty = 11,  ///< delete the queue if it is so
+  letters_sent = 12,  ///< answered when a deletion no longer has to wait for dead letters
 };
 
 /// The bytes that a delivery counts for in a consumer's window, beside its record.

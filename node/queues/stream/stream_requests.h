@@ -14,13 +14,12 @@ namespace warren::broker {
 // The formats of records that are never stored in a stream, and never reach a client.
 inline constexpr NativeFormat kOffsetRequest{4};  ///< section: StoredOffset
 inline constexpr NativeFormat kWrappedChunk{5};   ///< body: the ordinary records of a chunk
-inline constexpr NativeFormat kLeaderAnswer{6};   ///< only for earlier releases
 
 /// An argument of a subscription with ConsumerSpec::stream_protocol.
 inline constexpr std::string_view kSinceMsArgument = "x-stream-since-ms";
 
-/// No message reaches this position. Notices are numbered from here on, because earlier releases
-/// take them as deliveries.
+/// No message reaches this position. Notices are numbered from here on, because a node reports
+/// them like deliveries.
 inline constexpr std::uint64_t kNoticePositions = std::uint64_t{1} << 46;
 
 /// An offset that reaches the leader within this time has not waited, and is always stored.
@@ -29,8 +28,7 @@ inline constexpr std::uint64_t kPromptOffsetMs = 250;
 struct StoredOffset {
   std::string_view reference;
   std::optional<std::uint64_t> offset;  ///< nothing erases it
-  /// The wall time at which the offset reached its client's node, or 0 if that is unknown. Any
-  /// other value needs the feature flag offset_times.
+  /// The wall time at which the offset reached its client's node, or 0 if that is unknown.
   std::uint64_t arrived_ms{0};
 };
 std::string encode_offset(const StoredOffset& stored);

@@ -603,35 +603,6 @@ TEST_F(GroupTest, WhatIsAnsweredHoldsWithTheNextLeader) {
   EXPECT_EQ(stats().unacked + stats().ready, 0U);
 }
 
-/// A node of the first release takes only what it knows, and says less.
-TEST_F(GroupTest, ANodeOfTheFirstReleaseLeadsAndFollows) {
-  FieldTable arguments;
-  arguments.set("x-single-active-consumer", FieldValue(true));
-  declare(std::move(arguments));
-  net_.first_release = 2;
-  for (const MemberId other : {1, 3}) {
-    part(2, other);
-    join(2, other);
-  }
-  elect(2);
-  run();
-  auto& c = client_on(1);
-  consume(c, "q", "tag");
-  for (const MemberId next : {2, 3, 2}) {
-    publish(c, "q", "a");
-    elect(next, 0);
-    run();
-    const auto got = c.receive();
-    ASSERT_EQ(bodies(got), Bodies{"a"});
-    for (const Received& r : got)
-      if (r.id() == amqp::BasicDeliver::kId) ack(c, r.frame.as<amqp::BasicDeliver>().delivery_tag, false);
-    run();
-  }
-  pass(1'000);
-  EXPECT_EQ(net_.second_sent, 0) << "operations that it would take for nonsense";
-  EXPECT_EQ(stats().unacked + stats().ready, 0U);
-}
-
 TEST_F(GroupTest, DeletingItEndsEverywhere) {
   declare();
   elect(2);

@@ -118,10 +118,7 @@ TEST_F(HandOverTest, ASteadyFlowOfAutoAckIsSettledInPeriods) {
   EXPECT_EQ(broker(2).queue("/", "q")->stats().counters.deliver_no_ack, 10U);
 }
 
-TEST_F(HandOverTest, AutoAckLosesNothingOnTheWireOfAnEarlierRelease) {
-  net_.speaks_version_6 = true;
-  isolate(1);
-  come_back();
+TEST_F(HandOverTest, AutoAckBeyondTheWindowLosesNothingOnTheWire) {
   begin(GracePlot::leader_stays);
   TestClient& worker = worker_on(1, {0, true});
   const Texts beyond_the_window(40, std::string(100'000, 'x'));

@@ -152,8 +152,7 @@ TEST_F(StreamGroupTest, automatic_acknowledgement_is_refused_and_a_nack_acknowle
   EXPECT_EQ(stats().counters.ack, 1U);
 }
 
-/// The parameter says whether the nodes use the forms of release 0.5.0.
-class StreamRequestsTest : public StreamGroupTest, public testing::WithParamInterface<bool> {
+class StreamRequestsTest : public StreamGroupTest {
  protected:
   struct Reader final : ConsumerSink {
     bool can_take() const override { return true; }
@@ -173,8 +172,6 @@ class StreamRequestsTest : public StreamGroupTest, public testing::WithParamInte
     std::optional<LoanNotice> notice;
   };
   StreamRequestsTest() {
-    net_.speaks_version_6 = GetParam();
-    for (const MemberId other : {2, 3}) join(1, other);
     publish(client_on(2), "q", "a");
     run();
   }
@@ -199,9 +196,7 @@ class StreamRequestsTest : public StreamGroupTest, public testing::WithParamInte
   OnReply note_{[this](const LeaderReply& reply) { replies_.push_back(reply); }};
 };
 
-INSTANTIATE_TEST_SUITE_P(Releases, StreamRequestsTest, testing::Bool());
-
-TEST_P(StreamRequestsTest, AQueryIsRepeatedAtTheNextLeader) {
+TEST_F(StreamRequestsTest, AQueryIsRepeatedAtTheNextLeader) {
   broker(1).queues().endpoint(uid_)->request(5, FactsQuery{"publisher", true}, note_);
   settle();
   EXPECT_TRUE(replies_.empty()) << "its fence is not committed";
@@ -213,7 +208,7 @@ TEST_P(StreamRequestsTest, AQueryIsRepeatedAtTheNextLeader) {
   EXPECT_NE(facts.fence_ms, 0U);
 }
 
-TEST_P(StreamRequestsTest, AReaderHearsOfTheEndAndIsLentItsPlace) {
+TEST_F(StreamRequestsTest, AReaderHearsOfTheEndAndIsLentItsPlace) {
   const auto leader = broker(1).pipes().remote(broker(1).queues().endpoint(uid_)->def(), 2);
   ConsumerSpec spec;
   spec.holder = 5;
@@ -230,7 +225,7 @@ TEST_P(StreamRequestsTest, AReaderHearsOfTheEndAndIsLentItsPlace) {
   EXPECT_EQ(first_.bodies, std::vector<std::string>{"a"});
 }
 
-TEST_P(StreamRequestsTest, TheActiveMemberOfAGroupKeepsItsPlaceForTheGrace) {
+TEST_F(StreamRequestsTest, TheActiveMemberOfAGroupKeepsItsPlaceForTheGrace) {
   join_group(1, first_);
   join_group(3, second_);
   for (const bool leader_changes : {false, true}) {
@@ -246,7 +241,7 @@ TEST_P(StreamRequestsTest, TheActiveMemberOfAGroupKeepsItsPlaceForTheGrace) {
   }
 }
 
-TEST_P(StreamRequestsTest, TheNextMemberOfAGroupIsActiveWhenTheFormerHasSteppedDown) {
+TEST_F(StreamRequestsTest, TheNextMemberOfAGroupIsActiveWhenTheFormerHasSteppedDown) {
   join_group(1, first_, 1);
   join_group(3, second_, 1);
   EXPECT_EQ(first_.roles, (std::vector{true, false}));
@@ -259,7 +254,7 @@ TEST_P(StreamRequestsTest, TheNextMemberOfAGroupIsActiveWhenTheFormerHasSteppedD
   EXPECT_EQ(std::ranges::count(second_.roles, true), 1);
 }
 
-TEST_P(StreamRequestsTest, TheNextMemberOfAGroupIsActiveAfterTheGrace) {
+TEST_F(StreamRequestsTest, TheNextMemberOfAGroupIsActiveAfterTheGrace) {
   join_group(1, first_);
   join_group(3, second_);
   silence_first();

@@ -57,13 +57,5 @@ TEST_F(PipeFanOutTest, AQuestionBetweenTwoSlicesOfABroadcastLosesNothing) {
   EXPECT_EQ(ready_on(2, "second"), 1U);
 }
 
-TEST_F(PipeFanOutTest, SendsAnEarlierReleaseOneBlockForEachQueue) {
-  net_.first_release = 2;
-  part(1, 2);
-  join(1, 2);
-  settle();
-  EXPECT_EQ(copies_sent(), kQueues);
-}
-
 }  // namespace
 }  // namespace warren::broker::test

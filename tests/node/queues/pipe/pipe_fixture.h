@@ -23,8 +23,6 @@ class FakeNet {
     Port(FakeNet& net, MemberId self) : net_(net), self_(self) {}
     void send(raft::NodeId to, std::string frame) override {
       if (!net_.up(self_, to.value)) return;
-      if (net_.first_release != 0) net_.age(self_, to.value, frame);
-      if (net_.speaks_version_6) frame[2] = static_cast<char>(frame[2] & 0x7f);
       net_.wires_[{self_, to.value}].push_back(std::move(frame));
     }
     void drop_unsent(raft::NodeId to) override { net_.wires_[{self_, to.value}].clear(); }
@@ -50,19 +48,7 @@ class FakeNet {
       if (!frames.empty()) return false;
     return true;
   }
-  /// A node that speaks, and is spoken to, as the first release; what it would not understand is counted.
-  MemberId first_release{0};
-  int second_sent{0};
-  bool speaks_version_6{false};  ///< every node takes the others for release 0.5.0
   std::pair<MemberId, MemberId> stalled{};  ///< the frames of this wire do not arrive for now
-  void age(MemberId from, MemberId to, std::string& frame) {
-    constexpr char kSecond = 4;
-    const auto seen = pipe::decode_frame(frame);
-    if (from == first_release) frame[2] = static_cast<char>(frame[2] & ~kSecond);
-    if (to != first_release || !seen || seen->payload.empty()) return;
-    const auto op = static_cast<pipe::Op>(seen->payload.front());
-    second_sent += op == pipe::Op::attach_active || op == pipe::Op::report || op == pipe::Op::active;
-  }
   std::deque<std::string>& wire(MemberId from, MemberId to) { return wires_[{from, to}]; }
   std::map<std::pair<MemberId, MemberId>, std::deque<std::string>>& wires() { return wires_; }
 

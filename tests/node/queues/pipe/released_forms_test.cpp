@@ -1,10 +1,11 @@
-// The bytes that release 0.6.0 writes and reads on a pipe. A new field needs a flag or a new
+// The bytes that release 0.8.0 writes and reads on a pipe. A new field needs a flag or a new
 // operation, and must not change these bytes.
+
+#include <gtest/gtest.h>
 
 #include <string>
 
 #include "node/queues/pipe/wire.h"
-#include "tests/node/queues/pipe/pipe_fixture.h"
 
 namespace warren::broker::test {
 namespace {
@@ -61,42 +62,10 @@ TEST(ReleasedFormsTest, StatisticsKeepTheirBytes) {
   EXPECT_EQ(stats.counters.ack, 21U);
 }
 
-class ReportToPeerTest : public ClusterTest {
- protected:
-  /// Restarts node 2 with a hello that offers `version`.
-  void restart_peer_with(std::uint8_t version) {
-    kill(2);
-    restart(2);
-    join(1, 2);
-    do {
-      for (std::string& bytes : net_.wire(2, 1)) {
-        pipe::Frame frame = *pipe::decode_frame(bytes);
-        if (frame.kind != pipe::FrameKind::hello) continue;
-        frame.version = version;
-        bytes = pipe::encode_frame(frame);
-      }
-    } while (deliver_one());
-    settle();
-  }
-
-  std::uint32_t age_on_the_wire(std::uint32_t age_ms) {
-    const metadata::QueueUid uid = broker(1).catalogue().find_queue("/", "q")->uid;
-    const Attachment report{.holdings = {{.holder = 5, .position = 20, .age_ms = age_ms}}};
-    broker(1).pipes().attach(2, uid, 0, report);
-    turn(node(1));
-    pipe::In in(pipe::decode_frame(net_.wire(1, 2).at(0))->payload);
-    EXPECT_EQ(static_cast<pipe::Op>(in.u8()), pipe::Op::report);
-    EXPECT_EQ(in.num(), uid);
-    EXPECT_EQ(in.num(), 0U);
-    return pipe::take_report(in).holdings.at(0).age_ms;
-  }
-};
-
-TEST_F(ReportToPeerTest, ThePreviousReleaseIsNotToldTheAgesOfDeliveries) {
-  queue_on(2, "q");
-  EXPECT_EQ(age_on_the_wire(300), 300U);
-  restart_peer_with(7);
-  EXPECT_EQ(age_on_the_wire(300), 0U);
+TEST(ReleasedFormsTest, AHelloOffersTheOperationsOfVersionNine) {
+  const std::string incarnation(8, '\0');
+  EXPECT_EQ(pipe::encode_frame({.ask = true}),
+            "\x01\x01\xfd" + incarnation + '\0' + incarnation + std::string({0, 9, 0}));
 }
 
 }  // namespace
