@@ -29,7 +29,6 @@ enum class CommitResult : std::uint8_t {
 constexpr bool is_uncertain(CommitResult result) { return result >= CommitResult::unknown; }
 
 /// The object owns itself from start() until the result is known, so it may outlive its client.
-/// Requires: the feature flag atomic_transfers.
 class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
  public:
   struct Links {

@@ -1,17 +1,11 @@
 #include "node/queues/contents/copied_routes.h"
 
-#include "base/feature_list.h"
 #include "cluster/metadata/catalogue.h"
 #include "node/message/added_headers.h"
 #include "node/queues/queue/delays/stored_route.h"
 
 namespace warren::broker {
 namespace {
-
-bool copies_routes_of(const metadata::Catalogue& catalogue, const metadata::QueueDef& store) {
-  return store.delays && catalogue.has_flag(Feature::copied_routes) &&
-         catalogue.has_flag(Feature::stored_keys);
-}
 
 SliceRoutes::Target portable_target(std::uint64_t hash, const metadata::QueueDef* queue) {
   using Kind = SliceRoutes::Target::Kind;
@@ -22,13 +16,13 @@ SliceRoutes::Target portable_target(std::uint64_t hash, const metadata::QueueDef
 }  // namespace
 
 QueueByUid targets_by_uid(const metadata::Catalogue& catalogue, const metadata::QueueDef& store) {
-  if (!copies_routes_of(catalogue, store)) return {};
+  if (!store.delays) return {};
   return [&catalogue](metadata::QueueUid uid) { return catalogue.find_queue(uid); };
 }
 
 QueueByTarget targets_by_name(const metadata::Catalogue& catalogue,
                               const metadata::QueueDef& store) {
-  if (!copies_routes_of(catalogue, store)) return {};
+  if (!store.delays) return {};
   return [&catalogue, vhost = store.vhost](const SliceRoutes::Target& target) {
     return target.kind == SliceRoutes::Target::Kind::exchange
                ? catalogue.find_delay(vhost, target.name)

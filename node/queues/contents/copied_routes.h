@@ -23,8 +23,8 @@ namespace warren::broker {
 using QueueByUid = std::function<const metadata::QueueDef*(metadata::QueueUid)>;
 using QueueByTarget = std::function<const metadata::QueueDef*(const SliceRoutes::Target&)>;
 
-/// Both return an empty function unless `store` belongs to an exchange, and the feature flags allow
-/// its routes to be copied. The catalogue must outlive the calls of the function.
+/// Both return an empty function unless `store` belongs to an exchange. The catalogue must outlive
+/// the calls of the function.
 QueueByUid targets_by_uid(const metadata::Catalogue& catalogue, const metadata::QueueDef& store);
 QueueByTarget targets_by_name(const metadata::Catalogue& catalogue,
                               const metadata::QueueDef& store);

@@ -24,9 +24,8 @@ void PendingReturns::list_released() {
   for (const Released& released : std::exchange(released_, {})) {
     for (; next < released.behind; ++next) all_.push_back(single[next]);
     released.held.each([&](const Held& held) {
-      all_.push_back({{kNodeHolder, held.position, held.body_bytes, held.counts},
-                      released.how,
-                      nullptr});
+      all_.push_back(
+          {{kNodeHolder, held.position, held.body_bytes, held.counts}, released.how, nullptr});
     });
   }
   for (; next < single.size(); ++next) all_.push_back(single[next]);

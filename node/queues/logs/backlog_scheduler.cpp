@@ -15,9 +15,8 @@ UnloggedBacklog BacklogScheduler::state_of(metadata::QueueUid uid) const {
   using enum UnloggedBacklog;
   const auto queue = links_.queue(uid);
   if (!queue || !queue->has_unlogged_backlog()) return none;
-  const Obstacle obstacle = links_.obstacle();
-  if (obstacle == Obstacle::none) return movable;
-  return obstacle == Obstacle::disc_alarm && !links_.is_stopping() ? paused : immovable;
+  if (links_.obstacle() == Obstacle::none) return movable;
+  return links_.is_stopping() ? immovable : paused;
 }
 
 void BacklogScheduler::look_at(metadata::QueueUid uid) {
@@ -79,10 +78,8 @@ void BacklogScheduler::turn(std::uint64_t bytes_in_flight) {
 void BacklogScheduler::report(Obstacle now) {
   if (now == Obstacle::none) return;
   links_.log.warning(LogArea::queue,
-                     "queues cannot give their transient messages to their new copies until {}, "
-                     "and keep their leaders on this node: queues={}",
-                     now == Obstacle::disc_alarm ? "the disc alarm ends"
-                                                 : "the feature flag logged_backlogs is enabled",
+                     "queues cannot give their transient messages to their new copies until the "
+                     "disc alarm ends, and keep their leaders on this node: queues={}",
                      queues_.size());
 }
 

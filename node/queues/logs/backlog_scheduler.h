@@ -19,13 +19,13 @@ enum class UnloggedBacklog : std::uint8_t {
   none,
   movable,    ///< they are logged as soon as the queue gains a copy
   paused,     ///< a disc alarm delays that
-  immovable,  ///< the feature flag is missing, or the node stops during a disc alarm
+  immovable,  ///< the node stops during a disc alarm
 };
 
 class BacklogScheduler {
  public:
   /// The reason why this node logs no backlog.
-  enum class Obstacle : std::uint8_t { none, missing_flag, disc_alarm };
+  enum class Obstacle : std::uint8_t { none, disc_alarm };
   struct Links {
     Logger& log;
     /// Returns null unless this node serves the queue.

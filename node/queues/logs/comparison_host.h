@@ -16,8 +16,8 @@ namespace warren::queue_logs {
 using NumberList = std::vector<std::uint64_t>;
 using NumberLists = std::vector<NumberList>;
 
-/// Releases up to 0.6.0 give an empty answer to a request for ranges. A range is written as pairs
-/// of a first number and a count. Its hash is 0 if the node lacks a part of it.
+/// A range is written as pairs of a first number and a count. Its hash is 0 if the node lacks a
+/// part of it.
 struct DigestRequest {
   enum class Kind : std::uint8_t {
     states,        ///< [[uid, ...]] gives [[index, term, value, ...], ...], a list for each queue

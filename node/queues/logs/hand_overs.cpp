@@ -29,8 +29,7 @@ Result<void> HandOvers::begin(metadata::QueueUid uid, raft::NodeId to) {
                       backlog == UnloggedBacklog::movable
                           ? "the queue is still copying its transient messages; try again later"
                           : "the queue has transient messages that only its leader holds; it can "
-                            "copy them when the feature flag logged_backlogs is enabled and the "
-                            "leader's node has no disc alarm");
+                            "copy them when the leader's node has no disc alarm");
   links_.propose(uid);
   return links_.replica.transfer(uid, to);
 }

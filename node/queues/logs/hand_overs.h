@@ -37,8 +37,8 @@ class HandOvers {
   Result<void> begin(metadata::QueueUid uid, raft::NodeId to);
   /// Returns true while the leader should stay. The queue sends no further dead letters meanwhile.
   bool awaits_dead_letters(metadata::QueueUid uid) const;
-  /// Whether the queue logs its backlog although other copies vote. They got their votes before the
-  /// feature flag logged_backlogs was enabled.
+  /// Whether the queue logs its backlog although other copies vote. They got their votes while
+  /// the backlog was immovable.
   bool logs_backlog_for_voters(metadata::QueueUid uid) const;
   /// Begins a new term soon if the queue has been altered in a way that needs one.
   void look_at(metadata::QueueUid uid);

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "base/bound.h"
-#include "base/feature_list.h"
 #include "node/queues/logs/all_copies.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/group_members.h"
@@ -75,27 +74,8 @@ class QueueGroups::Log final : public broker::QueueLog {
     if (all_.unsure_.insert(uid_).second) all_.hurry(uid_);
     return false;
   }
-  bool takes_marks() override {
-    if (!takes_marks_) takes_marks_ = all_.owner_->catalogue().has_flag(Feature::delivery_marks);
-    return takes_marks_;
-  }
-  bool takes_keys() override {
-    if (!takes_keys_) takes_keys_ = all_.owner_->catalogue().has_flag(Feature::stored_keys);
-    return takes_keys_;
-  }
-  bool takes_transfers() override {
-    if (!takes_transfers_)
-      takes_transfers_ = all_.owner_->catalogue().has_flag(Feature::atomic_transfers);
-    return takes_transfers_;
-  }
-  bool takes_roster() override {
-    if (shared_ && !takes_roster_)
-      takes_roster_ = takes_marks() && all_.owner_->catalogue().has_flag(Feature::consumer_grace);
-    return shared_ && takes_roster_;
-  }
   std::optional<broker::LogIndex> releasable() const noexcept override {
-    if (is_handing_over() || !all_.owner_->catalogue().has_flag(Feature::stream_compaction))
-      return std::nullopt;
+    if (is_handing_over()) return std::nullopt;
     const raft::Core& core = *all_.replica_->core(uid_);
     raft::Index stored = std::min(core.applied_index(), core.durable_index());
     for (const raft::NodeId member : core.config().members())
@@ -146,8 +126,7 @@ class QueueGroups::Log final : public broker::QueueLog {
     const std::string said = owner.confirm_after(*def);
     return needs_all_copies_ = said.empty() ? all_.links_.needs_all_copies : said == "all-disc";
   }
-  /// Whether the Raft group has another member, or is about to get one.
-  bool has_other_members() const { return shared_; }
+  bool has_other_members() const override { return shared_; }
 
   std::vector<raft::Slice> pending;
   std::uint64_t pending_bytes{0};
@@ -187,7 +166,6 @@ class QueueGroups::Log final : public broker::QueueLog {
   broker::LogIndex last_;
   std::uint64_t bytes_{0};
   bool shared_{true};
-  bool takes_marks_{false}, takes_roster_{false}, takes_keys_{false}, takes_transfers_{false};
   bool needs_all_copies_{false};  ///< cached for `policy_epoch_`
   std::uint64_t policy_epoch_{0};
 };

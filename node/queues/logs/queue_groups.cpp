@@ -139,7 +139,6 @@ std::shared_ptr<broker::ServedQueue> QueueGroups::served(metadata::QueueUid uid)
 std::shared_ptr<BacklogScheduler> QueueGroups::make_backlog_scheduler() {
   const auto obstacle = [this] {
     using enum BacklogScheduler::Obstacle;
-    if (!owner_->catalogue().has_flag(Feature::logged_backlogs)) return missing_flag;
     return owner_->has_disc_alarm(links_.self.value) ? disc_alarm : none;
   };
   return std::make_shared<BacklogScheduler>(BacklogScheduler::Links{

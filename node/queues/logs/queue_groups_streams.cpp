@@ -1,6 +1,5 @@
 // The parts of QueueGroups that concern only the copies of streams.
 
-#include "base/feature_list.h"
 #include "node/queues/logs/followed_stream.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/stream/stream_inspection.h"
@@ -31,9 +30,7 @@ void QueueGroups::connect_if_stream(metadata::QueueUid uid,
 
 std::shared_ptr<broker::StreamCopy> QueueGroups::open_stream_copy(metadata::QueueUid uid,
                                                                   std::uint64_t term) {
-  if (!owner_ || !owner_->catalogue().has_flag(Feature::body_references) ||
-      replica_->core(uid) == nullptr || !stream(uid))
-    return nullptr;
+  if (!owner_ || replica_->core(uid) == nullptr || !stream(uid)) return nullptr;
   const auto want_reads = [this, uid] {
     busy_.insert(uid);
     links_.turns.want();

@@ -30,7 +30,7 @@ void DeadLetterSender::take_out(const Dying& dying) {
 }
 
 bool DeadLetterSender::is_numbered(const Held& held) const {
-  return held.logged && state_.settings->dead_letter_exchange && state_.numbers_transfers();
+  return held.logged && state_.settings->dead_letter_exchange && state_.leads;
 }
 
 /// Logs the death with the number of its transfer, unless a leader has done so before.
@@ -79,10 +79,8 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason, MessageState f
   // Without numbers, only deaths caused by clients are recorded. The next leader can detect expiry
   // and overflow by itself.
   const bool by_client = reason == DeathReason::rejected || reason == DeathReason::delivery_limit;
-  const bool takes_mark =
-      state_.settings->marks_dead || state_.groups || state_.numbers_transfers();
   run != nullptr ? send_once({held, reason}, *run) : add_unsent(held, reason);
-  if (state_.leads && takes_mark && by_client && (at_least_once() || lists(p)))
+  if (state_.leads && by_client && (at_least_once() || lists(p)))
     if (const codec::Returns mark = state_.ledger.failures(p); mark.tenure == 0)
       state_.ledger.set_failures(p, codec::Returns::of_death(mark.count, reason, held.body_bytes));
 }

@@ -76,7 +76,7 @@ std::optional<Position> DelaySchedule::take_next_due() {
 
 /// Returns the number of the message's transfer, which is logged if it is new.
 TransferId DelaySchedule::decide(Position p) {
-  if (!state_.numbers_transfers() || !state_.ledger.logged(p)) return {};
+  if (!state_.leads || !state_.ledger.logged(p)) return {};
   return state_.transfer_numbers().decide(p, state_.ledger.failures(p));
 }
 
@@ -121,7 +121,7 @@ bool DelaySchedule::send_next() {
   if (const auto again = lines_.next(state_.now_steady, 1); !again.empty())
     return send_due(again.front()) || wait_for(lines_.next(state_.now_steady, kReadAhead));
   // The messages that are due together share the commit of their decisions.
-  while (due_.size() < (state_.numbers_transfers() ? kDecidedAhead : kReadAhead)) {
+  while (due_.size() < (state_.leads ? kDecidedAhead : kReadAhead)) {
     const std::optional<Position> next = take_next_due();
     if (!next) break;
     due_.push_back(*next);

@@ -171,7 +171,7 @@ class Ledger {
 
   // ---- watermarks (delivery/README.md)
   const AppendedMarks& marks() const { return marks_; }
-  /// Requires: QueueLog::takes_marks(), unless only DeliveryMarks::all rises.
+  /// Requires: is_copy(), unless only DeliveryMarks::all rises.
   void replace_marks(const DeliveryMarks& marks);
 
   // ---- removing messages

@@ -71,9 +71,7 @@ void Ledger::follow() {
 
 /// A backlog record names these publishes too, but there is none if their messages have all left.
 void Ledger::log_unlogged_origins() {
-  if (!copy_ || runs_.has_unlogged() || !log_->takes_transfers() ||
-      !std::exchange(copy_->has_unlogged_origins, false))
-    return;
+  if (!copy_ || runs_.has_unlogged() || !std::exchange(copy_->has_unlogged_origins, false)) return;
   for (const auto& [id, refused] : repeats_.producers().publishes_as_purges())
     append_record(codec::encode_remove(codec::Gone::purged, 0, {}, {id, refused}), {}, {});
 }

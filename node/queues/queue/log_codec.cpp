@@ -17,9 +17,9 @@ std::string head(Kind kind) {
   return {static_cast<char>(kVersion), static_cast<char>(kind)};
 }
 
-/// Added to the kind of a record with messages; needs the feature flag compat_level_4_3.
+/// Added to the kind of a record with messages.
 constexpr std::uint8_t kRanked = 0x40;
-/// Likewise, if its head ends with the keys of the messages; needs the feature flag stored_keys.
+/// Likewise, if its head ends with the keys of the messages.
 constexpr std::uint8_t kKeyed = 0x20;
 /// Likewise, if a RecordAnnex follows the keys.
 constexpr std::uint8_t kAnnexed = 0x10;

@@ -34,10 +34,10 @@ enum class Kind : std::uint8_t {
   last_piece = 8,
   chunk = 9,       ///< these two only in streams (node/queues/stream)
   cut = 10,
-  loaded = 11,  ///< as sequenced, and the messages' failed deliveries; needs the feature flag message_restore
-  marks = 12,   ///< replaces the DeliveryMarks; needs the feature flag delivery_marks
-  backlog = 13,  ///< messages that the leader has held without a record; needs the feature flag logged_backlogs
-  forget = 14,   ///< the oldest fingerprints leave; needs the feature flag deduplication_window
+  loaded = 11,  ///< as sequenced, and the messages' failed deliveries
+  marks = 12,   ///< replaces the DeliveryMarks
+  backlog = 13,  ///< messages that the leader has held without a record
+  forget = 14,   ///< the oldest fingerprints leave
 };
 
 /// Why messages left; kept for people who read logs, no behaviour depends on it.
@@ -46,7 +46,7 @@ inline constexpr std::uint64_t kMaxRecordBytes = (1u << 28) - 1;
 
 enum class Gone : std::uint8_t { settled = 0, purged = 1 };
 
-/// Lets a later leader answer a repeated purge. It is logged only if it has an id, which needs the feature flag purge_ids.
+/// Lets a later leader answer a repeated purge. It is logged only if it has an id.
 struct PurgeReceipt {
   Origin id{};
   std::uint64_t removed{0};
@@ -63,7 +63,7 @@ inline constexpr std::size_t kReturnedWithHeadersMax = 10'000;
 struct Returns {
   std::uint32_t count{0};  ///< failed deliveries so far
   Millis until{0};         ///< wall time before which it is not delivered again; 0 = it may be at once
-  std::string headers{};   ///< encoded pairs that consumers have added; needs the feature flag compat_level
+  std::string headers{};   ///< encoded pairs that consumers have added
   Position before{0};      ///< if it went to the back, the position of the next new message; needs the flag delivery_marks
   /// Of a message whose transfer is decided; these two need the flag atomic_transfers. The number is kept as its distance
   /// from the position, so that neighbours are equal.
@@ -88,7 +88,6 @@ struct Returns {
   static Returns of_dead(std::uint32_t count, bool beyond_limit, std::uint32_t body_bytes) {
     return {count, kDead | (beyond_limit ? kBeyondLimit : 0) | body_bytes};
   }
-  /// A reason other than these two needs the feature flag atomic_transfers.
   static Returns of_death(std::uint32_t count, DeathReason reason, std::uint32_t body_bytes) {
     Returns mark = of_dead(count, reason == DeathReason::delivery_limit, body_bytes);
     mark.until |= reason == DeathReason::expired ? kExpired : reason == DeathReason::maxlen ? kDropped : 0;
@@ -149,11 +148,11 @@ struct Fingerprint {
 void put_fingerprints(std::string& out, std::span<const Fingerprint> fingerprints);
 std::vector<Fingerprint> take_fingerprints(ByteReader& in);
 
-/// The annex holds the facts that must be logged in the same record as some messages. It needs the feature flag atomic_transfers.
+/// The annex holds the facts that must be logged in the same record as some messages.
 struct RecordAnnex {
   std::optional<TransferReceipt> receipt{};
   ReturnedMessages marks{};  ///< of the record's parcel, and of the deliveries that it settles
-  std::vector<Fingerprint> fingerprints{};  ///< these need the feature flag deduplication_window instead
+  std::vector<Fingerprint> fingerprints{};
 
   bool empty() const { return !receipt && marks.empty() && fingerprints.empty(); }
 };
@@ -174,7 +173,7 @@ struct Enqueue {
   bool ranked{false};         ///< the ledger keeps ranked_priority() of its messages
   std::vector<Range> live{};  ///< only of a backlog: the messages that are still in the queue, ascending
   std::string producers{};    ///< only of a backlog: empty, or Producers::encode()
-  std::string keys{};         ///< as RunExtra::keys; needs the feature flag stored_keys
+  std::string keys{};         ///< as RunExtra::keys
   std::shared_ptr<const RecordAnnex> annex{};  ///< null if the record has none
 };
 struct Returned {

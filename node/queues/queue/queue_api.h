@@ -137,8 +137,8 @@ enum class Settle : std::uint8_t {
   requeue,  ///< back to its place, counts as returned
   reject,   ///< dropped or dead-lettered (reason rejected)
   unseen,   ///< back to its place: the client never got it, so no failed delivery
-  failed,   ///< as requeue, and adds to Delivery::failed_count; needs the feature flag compat_level
-  failed_reject,  ///< as reject, and the dead letter counts one more failed delivery; needs that flag too
+  failed,   ///< as requeue, and adds to Delivery::failed_count
+  failed_reject,  ///< as reject, and the dead letter counts one more failed delivery
 };
 constexpr bool is_rejection(Settle how) { return how == Settle::reject || how == Settle::failed_reject; }
 
@@ -298,7 +298,7 @@ struct Asked {
 /// Asks a stream for its StreamFacts, as of all that its leader has accepted so far.
 struct FactsQuery {
   std::optional<std::string> reference{};  ///< whose offset and sequence are wanted; "" stands for all
-  bool sets_fence{false};                  ///< needs the feature flag publisher_fences
+  bool sets_fence{false};
 };
 /// Is answered when a reader has been given all messages that its stream has now.
 struct EndQuery {};
@@ -311,7 +311,7 @@ struct PlaceReport {
 struct StepDown {
   std::vector<std::uint64_t> notices;  ///< the numbers of its RoleNotices
 };
-/// Asks whether a queue's length limits admit these messages now. This request and the next need the flag atomic_transfers.
+/// Asks whether a queue's length limits admit these messages now.
 struct RoomQuery {
   std::uint64_t count{0}, body_bytes{0};
 };
@@ -365,7 +365,7 @@ class QueueEndpoint {
   }
   /// Ends deliveries held by `holder`; unknown positions are ignored (idempotent).
   /// `headers` are encoded pairs that the messages keep, also as dead letters (node/message/added_headers.h). Only
-  /// quorum queues take them, and only with the feature flag compat_level.
+  /// quorum queues take them.
   virtual void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {}) = 0;
   /// The holder is gone (channel closed): unsubscribes it and requeues whatever it holds.
   virtual void release(HolderId holder) = 0;
@@ -373,7 +373,7 @@ class QueueEndpoint {
   /// Removes the ready messages. The answer waits while a new leader withholds messages. Errors: expired.
   virtual void purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) = 0;
   /// Answers when all that was settled before this call is as durable as the queue's messages. False: that cannot be
-  /// known, since the queue's node is of an older release, or the way to its leader has changed since the deliveries.
+  /// known, since the way to its leader has changed since the deliveries.
   virtual void ask_settled(std::function<void(Asked<bool>)> done) = 0;
   virtual void ask_depth(std::function<void(Asked<QueueDepth>)> done) = 0;
   virtual void ask_stats(std::function<void(Asked<QueueStats>)> done) = 0;
@@ -404,15 +404,9 @@ class QueueLog {
   /// May messages leave at this moment? A replicated log says no when another node may lead it by now; the queue is
   /// told by Queue::on_durable when it may go on.
   virtual bool surely_leads() { return true; }
-  /// Whether every copy can read a record of codec::Kind::marks.
-  virtual bool takes_marks() { return false; }
-  /// Whether every copy can read DeliveryMarks::roster.
-  virtual bool takes_roster() { return false; }
-  /// Whether every copy can read codec::Enqueue::keys.
-  virtual bool takes_keys() { return false; }
-  /// Whether every copy can read a codec::RecordAnnex, and every node can read PublishTerms.
-  virtual bool takes_transfers() { return false; }
-  /// The last committed entry that every member has stored; nothing unless every copy of a stream can read a release.
+  /// Whether the Raft group has another member, or is about to get one.
+  virtual bool has_other_members() const { return false; }
+  /// The last committed entry that every member has stored; nothing while the leadership is being passed on.
   virtual std::optional<LogIndex> releasable() const { return std::nullopt; }
   /// Whether this member is passing its leadership to another one.
   virtual bool is_handing_over() const { return false; }

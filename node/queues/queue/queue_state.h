@@ -117,11 +117,8 @@ struct QueueState {
   ReturnVerdict count_return(Position p, Settle how, std::string_view headers);
   /// Logs that a returned message goes behind all others of its level.
   void log_place_at_back(Position p);
-  bool logs_marks() const { return ledger.log() != nullptr && ledger.log()->takes_marks(); }
-  /// Whether the queue logs and numbers its decisions to pass logged messages on.
-  bool numbers_transfers() const {
-    return leads && ledger.log() != nullptr && ledger.log()->takes_transfers();
-  }
+  /// Whether the queue has a Raft group. The journal takes no marks, keys or transfers.
+  bool logs_marks() const { return ledger.log() != nullptr && ledger.is_copy(); }
   TransferNumbers& transfer_numbers();
   /// Whether the queue has a deduplication window, or its log still has the fingerprints of one.
   bool needs_window() const {

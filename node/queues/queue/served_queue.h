@@ -41,7 +41,7 @@ class BacklogSource {
   virtual bool has_unlogged_backlog() const { return false; }
   /// The number of those messages. It is at least 1 until their last record is committed.
   virtual std::uint64_t unwritten_messages() const { return has_unlogged_backlog() ? 1 : 0; }
-  /// Logs the next of those messages. Requires: the feature flag logged_backlogs.
+  /// Logs the next of those messages.
   virtual void log_backlog(BacklogAllowance&) {}
 };
 

@@ -1,6 +1,6 @@
 #pragma once
 // The messages with which a stream's leader lends the place of a reader to that reader's node. They
-// travel as notices and as PlaceReport, and need the feature flag `body_references`.
+// travel as notices and as PlaceReport.
 
 #include <cstdint>
 #include <optional>

@@ -417,7 +417,7 @@ TEST_F(LastLettersTest, ADeletionWaitsForAtLeastOnceLettersWhileTheyMove) {
   delete_source();
   for (int second = 0; second < 30; ++second) {
     stall_target(1'000);
-    sync_queue("dead");
+    for (const char* name : {"q", "dead"}) sync_queue(name);
   }
   EXPECT_TRUE(has_source());
   expect_all_letters();

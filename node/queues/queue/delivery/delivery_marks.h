@@ -25,7 +25,7 @@ struct DeliveryMarks {
   Position all{0};                                       ///< the watermark of every scope
   LazyContainer<std::map<unsigned, Position>> higher{};  ///< the scopes that are beyond `all`
   bool had_consumer{false};                              ///< set only for an auto-delete queue
-  LazyContainer<Roster> roster{};                        ///< needs the feature flag consumer_grace
+  LazyContainer<Roster> roster{};
 
   Position of(unsigned scope) const {
     if (higher.empty()) return all;

@@ -12,7 +12,7 @@ bool RosterKeeper::is_logged() const {
   // Workers on other nodes keep their keys, and their share of max-unacked, through a restart of
   // the only copy.
   const bool limits_work = state_.groups || state_.settings->pace.max_unacked != 0;
-  return log->takes_roster() || (limits_work && state_.ledger.is_copy() && log->takes_marks());
+  return log->has_other_members() || (limits_work && state_.logs_marks());
 }
 
 Roster RosterKeeper::current() const {

@@ -10,8 +10,7 @@ namespace warren::broker {
 std::string keys_to_store(QueueState& state, const Block& block,
                           std::span<const RecordRef> records) {
   const auto& grouping = state.settings->grouping;
-  QueueLog* const log = state.ledger.log();
-  if (!grouping || log == nullptr || !log->takes_keys()) return {};
+  if (!grouping || !state.logs_marks()) return {};
   if (state.groups) state.groups->stored_keys().update_charge();
   const MemoryAccount* const account = state.host.message_groups_account();
   if (account != nullptr &&

@@ -134,8 +134,8 @@ class PublishBatch {
   bool is_unconfirmed{false};  ///< its client has asked for no confirm
   bool is_stored{false};       ///< by an atomic commit, so its messages are only counted
   bool has_ids{false};         ///< some record may have a message id
-  /// Is equal for the publishes of one channel between two refusals; 0 = unknown. It needs the
-  /// feature flag deduplication_window. A channel's tag is odd, and may have the bit kTagOfStomp.
+  /// Is equal for the publishes of one channel between two refusals; 0 = unknown. A channel's tag
+  /// is odd, and may have the bit kTagOfStomp.
   std::uint32_t publisher_tag{0};
   bool has_waited{false};  ///< the watcher was told that it waits
   OutageWatcher* watcher{

@@ -21,7 +21,6 @@ class GraceFixture : public GroupTest {
 
   void begin(GracePlot plot, FieldTable arguments = {}) {
     plot_ = plot;
-    queue_.has_roster = true;
     if (plot == GracePlot::without_replicas)
       return queue_on(2, "q", false, std::move(arguments), auto_delete_);
     declare(std::move(arguments), metadata::QueueType::classic);

@@ -31,8 +31,7 @@ class FakeGroup {
       if (group_.trap) group_.trap();
       return !group_.in_doubt;
     }
-    bool takes_marks() override { return group_.has_roster; }
-    bool takes_roster() override { return group_.has_roster; }
+    bool has_other_members() const override { return true; }
     LogIndex append(std::string head, std::string_view tail, BlockRef) override {
       head.append(tail);
       return add(std::move(head));
@@ -115,7 +114,6 @@ class FakeGroup {
   bool in_doubt{false};  ///< another may lead by now
   bool awaits_more_discs{false};  ///< a commit is not enough for a confirm, and those discs never answer
   bool is_stream{false};
-  bool has_roster{false};  ///< the feature flags delivery_marks and consumer_grace
   Position disputed{~Position{0}};  ///< see QueueStores::LedLog
   std::function<void()> trap;  ///< runs within the leader's queue when it appends or delivers
   MemberId heir{0};            ///< the member to which a failed leader has last offered its leadership

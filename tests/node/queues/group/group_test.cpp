@@ -461,6 +461,8 @@ TEST_F(GroupTest, WhoHoldsWhatIsNotWaitedForEverAndComesAgain) {
   run();
   EXPECT_EQ(bodies(other.receive()), Bodies{}) << "node 1 may still say that its client has it";
   pass(1'100);
+  EXPECT_EQ(bodies(other.receive()), Bodies{}) << "the roster names node 1";
+  pass(broker(3).options().queue.consumer_grace_ms);
   EXPECT_EQ(bodies(other.receive()), Bodies{"a"});
 }
 

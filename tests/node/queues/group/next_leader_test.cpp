@@ -106,7 +106,9 @@ TEST_F(NextLeaderTest, AnAutoDeleteQueueEndsWhenItsConsumerLeftWhileNobodyLed) {
   elect(1);
   run();
   EXPECT_TRUE(exists()) << "another consumer's node may be late";
-  pass(3'100);
+  pass(9'900);
+  EXPECT_TRUE(exists()) << "its client may connect again";
+  pass(200);
   EXPECT_FALSE(exists());
 }
 

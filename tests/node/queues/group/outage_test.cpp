@@ -439,6 +439,7 @@ TEST_F(OutageTest, AReturningNodeKeepsTheDeliveriesThatNoOtherClientHasTaken) {
     cut_off();
     for (const MemberId other : {2, 3}) give_up(other, 1);
     if (leader_changes) elect(2);
+    run();
     outlast_grace();
     TestClient& other = client_on(3);
     other.send(1, amqp::BasicGet{0, "q", false});

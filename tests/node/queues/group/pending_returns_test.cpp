@@ -27,6 +27,19 @@ class PendingReturnsTest : public GroupTest {
     EXPECT_EQ(take(client), Counts(0, 0));
     return client;
   }
+  /// Also passes a later message through a client of member 1 twice. The log then has that member
+  /// and a watermark for returned messages, so a further delivery waits for no commit.
+  TestClient& begin_warm() {
+    TestClient& client = begin();
+    TestClient& helper = client_on(1);
+    publish(helper, "q", "b");
+    EXPECT_EQ(take(helper), Counts(0, 0));
+    helper.send(1, amqp::BasicReject{1, true});
+    EXPECT_EQ(take(helper), Counts(1, 1));
+    ack(helper, 2);
+    run();
+    return client;
+  }
   /// Commits nothing.
   Counts take_uncommitted(TestClient& client) {
     client.send(1, amqp::BasicGet{0, "q", false});
@@ -74,7 +87,7 @@ TEST_F(PendingReturnsTest, AReturnThatWasCommittedIsNotCountedAgain) {
 }
 
 TEST_F(PendingReturnsTest, SeveralUncommittedReturnsOfOneMessageAreAllCounted) {
-  auto& client = begin();
+  auto& client = begin_warm();
   client.send(1, amqp::BasicReject{1, true});
   ASSERT_EQ(take_uncommitted(client), Counts(1, 1));
   client.send(1, amqp::BasicNack{2, false, true});
@@ -84,7 +97,7 @@ TEST_F(PendingReturnsTest, SeveralUncommittedReturnsOfOneMessageAreAllCounted) {
 }
 
 TEST_F(PendingReturnsTest, AMessageThatAnotherClientHoldsByNowStaysWithIt) {
-  auto& client = begin();
+  auto& client = begin_warm();
   auto& other = client_on(1);
   client.send(1, amqp::BasicReject{1, true});
   settle();
@@ -97,7 +110,7 @@ TEST_F(PendingReturnsTest, AMessageThatAnotherClientHoldsByNowStaysWithIt) {
 }
 
 TEST_F(PendingReturnsTest, AMessageThatAnotherClientHasAcknowledgedStaysGone) {
-  auto& client = begin();
+  auto& client = begin_warm();
   auto& other = client_on(1);
   client.send(1, amqp::BasicReject{1, true});
   settle();
@@ -125,7 +138,7 @@ TEST_F(PendingReturnsTest, AClosedChannelIsCounted) {
 }
 
 TEST_F(PendingReturnsTest, AClosedChannelIsCountedBetweenOtherReturns) {
-  auto& client = begin();
+  auto& client = begin_warm();
   client.send(1, amqp::BasicReject{1, true});
   ASSERT_EQ(take_uncommitted(client), Counts(1, 1));
   client.disconnect();

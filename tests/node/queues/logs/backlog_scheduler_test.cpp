@@ -58,9 +58,9 @@ TEST_F(BacklogSchedulerTest, ABusyNodeLogsOneSliceForEachTick) {
   EXPECT_EQ(queues[0]->slices, 2);
 }
 
-TEST_F(BacklogSchedulerTest, NothingIsLoggedWithoutTheFlagOrDuringADiscAlarm) {
+TEST_F(BacklogSchedulerTest, NothingIsLoggedDuringADiscAlarm) {
   scheduler.look_at(0);
-  for (const Obstacle each : {Obstacle::missing_flag, Obstacle::disc_alarm, Obstacle::none}) {
+  for (const Obstacle each : {Obstacle::disc_alarm, Obstacle::none}) {
     obstacle = each;
     scheduler.tick();
     scheduler.turn(0);

@@ -48,7 +48,7 @@ class ComparisonTest : public ::testing::Test, public broker::CopyOwner {
     void ask(std::uint64_t peer, const DigestRequest& request, Answer done) override {
       ++test.requests[request.kind];
       after(0, [this, peer, request, done = std::move(done)] {
-        if (test.earlier_release.contains(peer) && request.kind >= state_ranges) return done({});
+        if (test.without_ranges.contains(peer) && request.kind >= state_ranges) return done({});
         answer_digest_request(test.hosts.at(static_cast<int>(peer)), request, done);
       });
     }
@@ -153,7 +153,7 @@ class ComparisonTest : public ::testing::Test, public broker::CopyOwner {
   replica::testing::Nodes nodes{3};
   std::map<Uid, metadata::QueueDef> defs;
   std::map<Uid, broker::Position> published;
-  std::set<std::uint64_t> responding{1, 3}, earlier_release;
+  std::set<std::uint64_t> responding{1, 3}, without_ranges;
   std::optional<StateComparison> state_comparison;
   std::optional<ContentComparison> content_comparison;
   std::multimap<Millis, std::function<void()>> timers;
@@ -213,8 +213,8 @@ TEST_F(ComparisonTest, AChangeInARestingCopyIsFoundInTheNextPass) {
   EXPECT_EQ(found, (Findings{{1, CopyVerdict::outvoted, 0}}));
 }
 
-TEST_F(ComparisonTest, NodesOfAnEarlierReleaseAreAskedForSingleDigests) {
-  earlier_release = {1, 3};
+TEST_F(ComparisonTest, NodesThatAnswerNoRangesAreAskedForSingleDigests) {
+  without_ranges = {1, 3};
   declare(200);
   publish(199, 2);
   change_entry(2, 5, publish(5, 640));

@@ -243,7 +243,7 @@ TEST_F(CopyAuditTest, CopiesAtDifferentIndexesAreComparedAtAnEarlierOne) {
 }
 
 TEST(ContentVerdictTest, ACopyWithoutDigestsIsNoDifference) {
-  EXPECT_EQ(judge_contents({7, 8}, {}, 2).next, CopyVerdict::unknown) << "an earlier release";
+  EXPECT_EQ(judge_contents({7, 8}, {}, 2).next, CopyVerdict::unknown);
   const ContentVerdict partly = judge_contents({7, 8, 9}, {{7, 0, 1}}, 2);
   EXPECT_EQ(partly.equal, 1U);
   EXPECT_EQ(partly.next, CopyVerdict::unknown);

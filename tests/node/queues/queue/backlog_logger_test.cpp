@@ -13,10 +13,7 @@ class BacklogLoggerTest : public QueueTest {
  protected:
   ~BacklogLoggerTest() override { queue_.reset(); }
 
-  void make_only_copy(QueueSettings settings = {}) {
-    make(durable, std::move(settings));
-    log_->has_marks = true;
-  }
+  void make_only_copy(QueueSettings settings = {}) { make(durable, std::move(settings)); }
   void use_little_memory() {
     host_.scratch = &pages_;
     budget_ = MemoryBudget(4096);

@@ -13,6 +13,7 @@ class GroupLog final : public QueueLog {
   explicit GroupLog(LogIndex last) : last(last) {}
   bool replicated() const override { return true; }
   bool shared() const override { return others; }
+  bool has_other_members() const override { return others; }
   bool alone() const override { return !others && !neighbours; }
   LogIndex append(std::string head, std::string_view tail, BlockRef) override {
     head.append(tail);
@@ -670,7 +671,7 @@ TEST_F(ClassicCopyTest, PrioritiesOutliveTheirLeader) {
   EXPECT_EQ(lead(2), 1);
   read_ = agreed_;
   FakeSink& sink = consume(5);
-  for (int i = 0; i < 4; ++i) commit();
+  for (int i = 0; i < 8; ++i) commit();  // Each priority has its own watermark.
   EXPECT_EQ(sink.bodies(), (std::vector<std::string>{"above", "high", "low"}));
 }
 

@@ -11,7 +11,6 @@ class DeliveryWindowTest : public QueueTest {
     QueueSettings settings;
     settings.max_priority = max_priority;
     make(durable, settings);
-    log_->has_marks = true;
   }
   ServedQueue& served() { return *queue_; }
   void move_as_planned() {
@@ -152,17 +151,6 @@ TEST_F(DeliveryWindowTest, AMessageThatWasTakenFromTheMiddleStaysMarked) {
   EXPECT_EQ(marked(), (Bodies{"0", "1", "2"}));
 }
 
-TEST_F(DeliveryWindowTest, ALogWithoutTheFeatureFlagGetsOnlyOlderRecords) {
-  def_.auto_delete = true;
-  begin(5);
-  log_->has_marks = false;
-  publish_numbered(0, 100);
-  work(consume(1, prefetch(1)), 3, 0);
-  move_as_planned();
-  for (const auto& [index, record] : log_->records)
-    EXPECT_NE(*codec::kind_of(record), codec::Kind::marks);
-}
-
 TEST_F(DeliveryWindowTest, AnAutoDeleteQueueRemembersItsConsumerInTheCheckpoint) {
   def_.auto_delete = true;
   begin();
@@ -180,7 +168,7 @@ TEST_F(DeliveryWindowTest, AnAutoDeleteQueueRemembersItsConsumerInTheCheckpoint)
 
 TEST_F(DeliveryWindowTest, TheRosterOutlastsIdleTimeCheckpointsAndRestarts) {
   begin();
-  log_->has_roster = true;
+  log_->has_other_copies = true;
   publish_numbered(0, 2);
   consume(1, prefetch(2));
   run();

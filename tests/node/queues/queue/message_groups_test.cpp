@@ -198,8 +198,7 @@ TEST_F(MessageGroupsTest, APurgeLeavesAHeldKeyWithItsConsumer) {
 TEST_F(MessageGroupsTest, ABusyKeyWithALongBacklogHoldsUpNoOtherAndItsBodiesStayOnDisc) {
   options_.resident_bytes_max = 1 << 20;
   options_.resident_bytes_min = 64 << 10;
-  make(durable, grouped());
-  log_->has_keys = false;
+  make(journal, grouped());  // It stores no keys.
   for (int batch = 0; batch < 120; ++batch) send(Bodies(1000, std::string(100, 'a')));
   send({"b1"});
   restart();
@@ -311,8 +310,7 @@ TEST_F(MessageGroupsTest, NoSuccessorPassesAMessageWhoseReturnWaitsForATurn) {
 }
 
 TEST_F(MessageGroupsTest, AQueueWithoutConsumersReadsKeysOnlyForAnOperator) {
-  make(durable, grouped());
-  log_->has_keys = false;
+  make(journal, grouped());  // It stores no keys.
   send({"a1", "a2", "b1"});
   EXPECT_EQ(look_ahead().unread, 3U);
   queue_->browser().read_keys();
@@ -467,18 +465,15 @@ TEST_F(StoredKeysTest, ANewLeaderFindsTheKeysInItsCheckpointAndInItsLog) {
   EXPECT_EQ(sink.bodies(), (Bodies{"a1", "b1", "-1", "c1"}));
 }
 
-TEST_F(StoredKeysTest, NoKeysAreStoredWithoutTheFeatureFlagOrWithoutMemory) {
-  for (const bool has_flag : {false, true}) {
-    make(durable, grouped());
-    log_->has_keys = has_flag;
-    host_.message_groups.set_share(1 << 20);
-    const MemoryCharge others(host_.message_groups, has_flag ? 1 << 19 : 0);
-    send({"a1", "a2", "b1"});
-    restart();
-    EXPECT_EQ(found_without_reads(), 0U);
-    run();
-    EXPECT_EQ(look_ahead().keys, 2U);
-  }
+TEST_F(StoredKeysTest, NoKeysAreStoredWithoutMemory) {
+  make(durable, grouped());
+  host_.message_groups.set_share(1 << 20);
+  const MemoryCharge others(host_.message_groups, 1 << 19);
+  send({"a1", "a2", "b1"});
+  restart();
+  EXPECT_EQ(found_without_reads(), 0U);
+  run();
+  EXPECT_EQ(look_ahead().keys, 2U);
 }
 
 TEST_F(StoredKeysTest, TheKeysOfAnEarlierPolicyAreNotUsed) {
@@ -525,8 +520,6 @@ class MessageGroupsWalk : public MessageGroupsTest {
     QueueSettings settings = grouped();
     if (seed % 3 == 0) settings.retry = RetryWait{10, 10};
     make(durable, settings);
-    log_->has_marks = true;
-    log_->has_keys = seed % 5 < 3;
     keys_.clear();
     subscribe_all();
   }

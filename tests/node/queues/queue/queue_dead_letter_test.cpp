@@ -43,7 +43,6 @@ class LingeringQueueTest : public QueueDeadLetters {
     settings.dead_letter_exchange = "dlx";
     settings.dead_letter_at_least_once = true;
     make(durable, settings);
-    log_->has_marks = true;
     publish({"rejected"});
     take_and_reject();
     queue_->unsubscribe(1);
@@ -131,9 +130,10 @@ TEST_F(QueueDeadLetters, DLX07_ACrashBeforeTheAnswerLosesNothing) {
   take_and_reject();
   EXPECT_EQ(host_.kept.size(), 1u);
   crash();
-  EXPECT_EQ(ready(), 1u);
+  EXPECT_EQ(queue_->dead_letters(), 1u);
   queue_->on_dead_letter(1, true);  // of the former life: asked for nothing
-  EXPECT_EQ(ready(), 1u);
+  run();
+  EXPECT_EQ(kept_bodies(), (std::vector<std::string>{"a", "a"}));
 }
 
 TEST_F(QueueDeadLetters, DLX07_ExpiredOnes) {
@@ -251,9 +251,8 @@ TEST_F(QueueDeadLetters, DLX07_ManyWithoutATargetTakeLittleMemory) {
         EXPECT_TRUE(seen.insert(k.body).second) << k.body << " came twice in one round";
         queue_->on_dead_letter(k.position, accepted);
       }
-      queue_->pump();
+      run();
     }
-    run();
     return seen.size();
   };
   EXPECT_EQ(answer_all(false), std::size_t{kMessages}) << "each one is tried";

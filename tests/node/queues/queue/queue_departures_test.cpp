@@ -333,10 +333,10 @@ TEST_F(QueueDepartures, DLX01_RejectedMessages) {
   publish({"a", "b"});
   FakeSink& sink = consume(1);
   run();
-  const int lazy_before = log_->lazy;
   host_.on_dead = [&](const Delivery& d) {
     EXPECT_EQ(d.message.body(), "a");
-    EXPECT_EQ(log_->lazy, lazy_before) << "dead-lettered before it is removed";
+    for (const auto& [index, record] : log_->records)
+      EXPECT_NE(*codec::kind_of(record), codec::Kind::remove) << "dead-lettered before it is removed";
   };
   settle(1, {sink.got[0].position}, Settle::reject);
   run();

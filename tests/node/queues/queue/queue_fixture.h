@@ -30,9 +30,7 @@ class FakeLog final : public QueueLog {
   bool replicated() const override { return copy != nullptr; }
   bool shared() const override { return copy == nullptr || has_other_copies; }
   bool alone() const override { return !shared(); }
-  bool takes_marks() override { return has_marks; }
-  bool takes_roster() override { return has_roster; }
-  bool takes_keys() override { return has_keys; }
+  bool has_other_members() const override { return has_other_copies; }
   LogIndex append(std::string head, std::string_view tail, BlockRef) override {
     ++appends;
     head.append(tail);
@@ -99,9 +97,6 @@ class FakeLog final : public QueueLog {
   LogIndex last{0}, durable{0}, covers{0};
   std::deque<LogIndex> reads;
   bool has_other_copies{false};
-  bool has_marks{false};  ///< the feature flag delivery_marks
-  bool has_roster{false};  ///< the feature flag consumer_grace, in a group of several
-  bool has_keys{true};  ///< the feature flag stored_keys
   int appends{0}, lazy{0}, checkpoints{0};
   std::unique_ptr<FakeCopy> copy;  ///< null: a journal
 

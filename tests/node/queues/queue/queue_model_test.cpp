@@ -224,13 +224,13 @@ class Model : public Publisher, public StandaloneHost {
     }
   }
 
-  /// A copy sends its dead letters in order. While one waits for its body, those behind it have left the
-  /// ready messages without a word to the host.
-  bool hides_deaths() const { return shape_.durable && !shape_.journal && shape_.limits; }
+  /// A copy sends a dead letter only when its death is committed. Until then the message has left the
+  /// ready ones without a word to the host.
+  bool hides_deaths() const { return shape_.durable && !shape_.journal; }
   /// False when this message has no reason to die.
   bool dies_unseen(ModelMessage* m) {
     if (!hides_deaths() || m == nullptr) return false;
-    if (clock_.wall_ms() < m->expires_at && (m != head() || count(At::ready) <= 40)) return false;
+    if (clock_.wall_ms() < m->expires_at && (!shape_.limits || m != head() || count(At::ready) <= 40)) return false;
     m->at = At::held;
     rejecting_.insert(m->id);
     return true;
@@ -495,11 +495,12 @@ class Model : public Publisher, public StandaloneHost {
     get_held_.clear();
     gets_ = 0;
     confirms_.clear();
-    rejecting_.clear();
+    const std::set<int> were_dying = std::exchange(rejecting_, {});
     log_.reads.clear();
     timer_ = 0;
     const std::set<int> back = who_comes_back();
     const LogIndex durable = log_.last;
+    std::set<int> may_be_dying;
     for (auto it = messages_.begin(); it != messages_.end();) {
       ModelMessage& m = it->second;
       const bool kept = m.enqueued != 0 && m.enqueued <= durable && (m.persistent || shape_.quorum);
@@ -514,6 +515,7 @@ class Model : public Publisher, public StandaloneHost {
         it = messages_.erase(it);
         continue;
       }
+      if (m.at == At::gone || were_dying.contains(m.id)) may_be_dying.insert(m.id);
       m.at = At::ready;
       m.gone_low = m.gone_high = 0;
       m.returned = false;
@@ -527,6 +529,9 @@ class Model : public Publisher, public StandaloneHost {
       m.failures = counts_.at(id);
       m.returned = flagged_.at(id);
       m.return_order = 0;
+      if (!may_be_dying.contains(id) || queue_->browser().next_ready(m.position) == m.position) continue;
+      m.at = At::held;
+      rejecting_.insert(id);
     }
   }
   void recover(Queue& queue, FakeLog& log) {
@@ -580,7 +585,7 @@ class Model : public Publisher, public StandaloneHost {
       queue.pump();
       log.sync(log.last);
       queue.on_durable(log.last);
-      if (log.reads.empty() && queue.stats().ready == 0) break;
+      if (log.reads.empty() && queue.stats().ready + queue.dead_letters() == 0) break;
       while (!log.reads.empty()) {
         queue.on_read(log.reads.front(), Block::copy_of(log.records.at(log.reads.front())), {});
         log.reads.pop_front();

@@ -137,6 +137,8 @@ TEST_F(QueueSlicesTest, DueMessagesLeaveInSlices) {
   make(durable, settings_);
   publish_numbered(0, 400);
   sync();
+  queue_->pump();  // It logs the decisions.
+  sync();
   expect_many_slices();
   EXPECT_EQ(host_.kept.size(), 400U);
 }

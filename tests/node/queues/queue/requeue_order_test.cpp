@@ -65,38 +65,34 @@ TEST_F(RequeueToBackTest, TheDeliveryLimitStillApplies) {
 }
 
 TEST_F(RequeueToBackTest, AReturnedMessageSurvivesACheckpointButNotAPurge) {
-  for (const Kind kind : {durable, journal}) {
-    settings_.requeues_to_back = true;
-    make(kind, settings_);
-    publish({"a", "b", "c"});
-    return_head();
-    EXPECT_EQ(get(), "b");
-    checkpoint();
-    restart();
-    EXPECT_EQ(return_head(), "a");
-    queue_->purge({}, [](Asked<std::uint64_t> removed) { EXPECT_EQ(removed.value, 2U); });
-    EXPECT_EQ(rest(), Bodies{});
-  }
+  settings_.requeues_to_back = true;
+  make(durable, settings_);
+  publish({"a", "b", "c"});
+  return_head();
+  EXPECT_EQ(get(), "b");
+  checkpoint();
+  restart();
+  EXPECT_EQ(return_head(), "c");
+  queue_->purge({}, [](Asked<std::uint64_t> removed) { EXPECT_EQ(removed.value, 2U); });
+  EXPECT_EQ(rest(), Bodies{});
 }
 
 TEST_F(RequeueToBackTest, TheOrderSurvivesARestartWithAndWithoutACheckpoint) {
-  for (const Kind kind : {durable, journal})
-    for (const bool has_checkpoint : {false, true}) {
-      settings_.requeues_to_back = true;
-      make(kind, settings_);
-      log_->has_marks = true;
-      publish({"a", "b", "c"});
-      get(2, false);
-      const Position first = got_position_;
-      return_head();
-      publish({"d"});
-      settle(2, {first}, Settle::requeue);
-      publish({"e"});
-      run();
-      if (has_checkpoint) checkpoint();
-      restart();
-      for (const char* body : {"c", "b", "d", "a", "e"}) EXPECT_EQ(get(), body);
-    }
+  for (const bool has_checkpoint : {false, true}) {
+    settings_.requeues_to_back = true;
+    make(durable, settings_);
+    publish({"a", "b", "c"});
+    get(2, false);
+    const Position first = got_position_;
+    return_head();
+    publish({"d"});
+    settle(2, {first}, Settle::requeue);
+    publish({"e"});
+    run();
+    if (has_checkpoint) checkpoint();
+    restart();
+    for (const char* body : {"c", "b", "d", "a", "e"}) EXPECT_EQ(get(), body);
+  }
 }
 
 TEST(ReadyIndexTest, PositionsThatGoToTheBackKeepTheOrderOfAList) {

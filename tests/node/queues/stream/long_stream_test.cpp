@@ -87,7 +87,7 @@ class LongStreamTest : public StreamTest {
   }
 };
 
-TEST_F(LongStreamTest, OffsetsAreReleasedOnlyWithTheFlagAndAsFarAsAllMembersHaveThem) {
+TEST_F(LongStreamTest, OffsetsAreReleasedOnlyAsFarAsAllMembersHaveThem) {
   publish_and_store(600);
   EXPECT_EQ(machine_.live_from(), 1U);
   for (const LogIndex stored : {600U, 1'200U}) {

@@ -38,7 +38,7 @@ class StreamTest : public ::testing::Test {
     std::vector<std::string> records;  ///< of entries 1, 2, ...
     std::vector<LogIndex> reads;
     std::size_t read_count{0};
-    std::optional<LogIndex> stored_by_all;  ///< nothing: the flag stream_compaction is disabled
+    std::optional<LogIndex> stored_by_all;  ///< nothing: the leadership is being passed on
     bool in_doubt{false}, refuses{false};
   };
 
