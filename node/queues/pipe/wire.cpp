@@ -231,6 +231,7 @@ LeaderRequest take_request(In& in) {
   if (index == 3) return StepDown{take_positions(in)};
   if (index == 4) return RoomQuery{in.num(), in.num()};
   if (index == 5) return HandOver{in.num(kHoldersPerSession - 1), take_positions(in)};
+  if (index == 6) return CancelNotice{};
   const std::uint8_t flags = in.u8();
   FactsQuery query{.sets_fence = (flags & 2) != 0};
   if ((flags & 1) != 0) query.reference.emplace(in.text());

@@ -320,7 +320,9 @@ struct HandOver {
   HolderId heir{0};
   std::vector<Position> positions{};
 };
-using LeaderRequest = std::variant<FactsQuery, EndQuery, PlaceReport, StepDown, RoomQuery, HandOver>;
+/// Says that the broker, and not its client, ends the consumer of this holder. It has no answer, and needs the flag lasting_transfers.
+struct CancelNotice {};
+using LeaderRequest = std::variant<FactsQuery, EndQuery, PlaceReport, StepDown, RoomQuery, HandOver, CancelNotice>;
 
 struct LeaderReply {
   QueueError error{QueueError::none};
