@@ -323,19 +323,6 @@ TEST_F(BitFlips, NoCheckpointHoldsHalfOfACommand) {
   EXPECT_EQ(cluster.record(slow).base.index, cluster.messages().back());
 }
 
-TEST_F(BitFlips, CopiesThatWereNotAskedAreNamedAndAskedLater) {
-  cluster.checkpoint();
-  cluster.may_ask = false;
-  const int hit = follower();
-  ASSERT_TRUE(cluster.rot_entry(hit, message(3)));
-  cluster.host(hit).store.start();
-  cluster.run(6'000);
-  EXPECT_EQ(cluster.host(hit).repair->report(kGroup).value().silent.size(), 2U);
-  cluster.may_ask = true;
-  cluster.run(6'000);
-  EXPECT_EQ(cluster.verdict(), "");
-}
-
 TEST_F(BitFlips, AClosedCopyGoesWithItsQueue) {
   ASSERT_TRUE(cluster.rot_entry(1, message(3)));
   cluster.isolated = 1;

@@ -15,6 +15,7 @@ TEST_F(BitFlips, TwoClosedCopiesRepairEntriesOfUnknownTermsWithoutALeader) {
   cluster.crash(3);
   for (int n = 1; n <= 2; ++n) {
     rot_uncommitted(n, last - static_cast<Index>(n));
+    forget_terms(n);
     cluster.start(n);
   }
   cluster.run(400);
@@ -34,6 +35,7 @@ TEST_F(BitFlips, AnEntryOfUnknownTermIsTakenOnlyFromALogWithTheSameAnchor) {
   ASSERT_GT(anchor.term, hole.term);
   cluster.isolated = 1;
   ASSERT_TRUE(cluster.rot_entry(1, hole.index));
+  forget_terms(1);
   cluster.start(1);
   const auto repaired_by = [&](Index index, std::optional<raft::Term> term) {
     replica::EntryAnswer answer{
@@ -56,7 +58,6 @@ TEST_F(BitFlips, AnEntryOfUnknownTermIsTakenOnlyFromALogWithTheSameAnchor) {
 }
 
 TEST_F(BitFlips, StoredTermsLetTwoCopiesRepairNeighbouringEntriesAtAChangeOfLeader) {
-  cluster.stores_terms = true;
   for (int term = 0; term < 3; ++term) restart_all();  // each term has one entry
   const Index last = cluster.core(1)->log().last_index();
   cluster.crash(3);
@@ -72,7 +73,6 @@ TEST_F(BitFlips, StoredTermsLetTwoCopiesRepairNeighbouringEntriesAtAChangeOfLead
 }
 
 TEST_F(BitFlips, StoredTermsLetACopyThatHasVotedSinceRepairItsLastEntry) {
-  cluster.stores_terms = true;
   publish(2);
   const Index last = cluster.core(1)->log().last_index();
   for (int n = 1; n <= 3; ++n) cluster.crash(n);
@@ -87,7 +87,6 @@ TEST_F(BitFlips, StoredTermsLetACopyThatHasVotedSinceRepairItsLastEntry) {
 }
 
 TEST_F(BitFlips, AnOldMessageIsFetchedFromACopyThatDoesNotKnowItAsCommitted) {
-  cluster.stores_terms = true;
   publish(1);
   const Index old = cluster.messages().back();  // the last message of its term
   cluster.crash(3);
@@ -111,7 +110,6 @@ TEST_F(BitFlips, AnOldMessageIsFetchedFromACopyThatDoesNotKnowItAsCommitted) {
 }
 
 TEST_F(BitFlips, AnEntryOfAnotherTermThanTheStoredOneIsNotTaken) {
-  cluster.stores_terms = true;
   for (int term = 0; term < 2; ++term) restart_all();
   const raft::LogEnd hole = cluster.core(1)->log().end();
   const raft::Term before = cluster.core(1)->log().term(hole.index - 1).value();
@@ -130,11 +128,8 @@ TEST_F(BitFlips, AnEntryOfAnotherTermThanTheStoredOneIsNotTaken) {
   EXPECT_EQ(repaired_by(hole.term), 1U);
 }
 
-TEST_F(BitFlips, TermsAreStoredOnlyOnceThatIsAllowedAndFromThenOnAlways) {
-  EXPECT_TRUE(cluster.record(1).terms.empty());
-  cluster.stores_terms = true;
-  publish(1);
-  cluster.stores_terms = false;  // as on a node that has not replayed its metadata yet
+TEST_F(BitFlips, ARecordWithoutTermsGetsThoseOfItsNewEntries) {
+  forget_terms(1);
   restart_all();
   cluster.checkpoint();
   restart_all();
@@ -144,7 +139,6 @@ TEST_F(BitFlips, TermsAreStoredOnlyOnceThatIsAllowedAndFromThenOnAlways) {
 }
 
 TEST_F(BitFlips, AForcedStartNotesTheTermOfItsEntry) {
-  cluster.stores_terms = true;
   publish(1);
   const raft::LogEnd end = cluster.core(1)->log().end();
   cluster.crash(1);

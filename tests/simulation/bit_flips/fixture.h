@@ -23,6 +23,13 @@ class BitFlips : public testing::Test {
     for (int n = 1; n <= 3; ++n) cluster.start(n);
     cluster.run(5'000);
   }
+  /// Stops the node, and makes its record one of a release that stored no terms.
+  void forget_terms(int n) {
+    cluster.crash(n);
+    replica::GroupRecord record = cluster.record(n);
+    record.terms = {};
+    store_record(n, record);
+  }
   /// Stops the node, and damages an entry that its store does not know to be committed.
   void rot_uncommitted(int n, Index index) {
     cluster.crash(n);

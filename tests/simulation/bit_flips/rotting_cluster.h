@@ -152,10 +152,10 @@ class RottingCluster {
         [this](const Error& why) { truth.violate("a node stopped: " + why.text); });
     at.repair = std::make_unique<replica::CopyRepair>(
         *at.node,
-        replica::CopyRepair::Links{&at.store, [](auto) { return true; }, [this] { return may_ask; },
+        replica::CopyRepair::Links{&at.store, [](auto) { return true; }, [] { return true; },
                                    [this](auto) { return holders; },
                                    [](auto) { return std::string("the group"); },
-                                   [this] { return stores_terms; }});
+                                   [] { return true; }});
     const auto loaded =
         at.node->load([this](auto) { return std::make_unique<MessageMachine>(truth); });
     if (!loaded) truth.violate("a node does not start: " + loaded.error().text);
@@ -249,8 +249,6 @@ class RottingCluster {
   int isolated{0};  ///< the node whose frames are all lost
   int stalled{0};   ///< the node whose disc completes no write
   std::uint64_t loss_percent{0};
-  bool may_ask{true};
-  bool stores_terms{false};
   std::vector<NodeId> holders;  ///< as a catalogue would name them; empty when it does not know
   int blames{0};                ///< steps in which a leader held a member's disc to be forgetful
 

@@ -36,7 +36,6 @@ std::string run_with_bit_flips(std::uint64_t seed) {
   for (int step = 0; step < 600 && cluster.truth.violation.empty(); ++step) {
     const std::uint64_t what = random.below(100);
     const std::vector<Index> messages = cluster.messages();
-    cluster.stores_terms = seed % 4 >= 2 && step >= 50;  // the feature flag is enabled meanwhile
     if (what < 35) {
       cluster.propose("message " + std::to_string(step));
     } else if (what < 55 && !messages.empty()) {

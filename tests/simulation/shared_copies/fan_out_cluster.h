@@ -58,8 +58,8 @@ class FanOutCluster {
     options.group.kept_bytes = kKeptBytes;
     options.group.chunk_bytes = 3 * kBodyBytes;
     options.max_frame_bytes = kBodyBytes;
-    options.shares_bodies = [this] { return !one_group_at_a_time; };
-    host(n).start(options, [this] { return names_bodies; });
+    options.shares_bodies = [] { return true; };
+    host(n).start(options);
   }
   void stop(int n) { host(n).lose_power(random.next()); }
 
@@ -72,7 +72,7 @@ class FanOutCluster {
         if (!to.node || random.below(100) < loss_percent) continue;
         received[frame.to] += frame.bytes->size();
         to.node->on_frame(NodeId(static_cast<std::uint64_t>(frame.from)), frame.bytes);
-        if (one_group_at_a_time) to.turn();
+        if (writes_each_frame) to.turn();
       }
       for (const auto& each : hosts_) {
         if (!each->node) continue;
@@ -187,9 +187,8 @@ class FanOutCluster {
 
   Prng random;
   std::uint64_t loss_percent{0};
-  bool names_bodies{true};
-  /// Each frame has one group's entries, and each frame is written by itself.
-  bool one_group_at_a_time{false};
+  /// Each frame is written by itself.
+  bool writes_each_frame{false};
   std::map<int, std::uint64_t> received;  ///< bytes, by node
 
  private:

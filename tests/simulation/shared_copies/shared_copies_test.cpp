@@ -51,22 +51,12 @@ TEST(SharedCopiesTest, ANewNodeGetsEachBodyOnceAlsoAcrossItsRestart) {
   });
 }
 
-TEST(SharedCopiesTest, WithoutTheFeatureFlagEachQueueGetsItsOwnBytes) {
-  simulate(1, [](FanOutCluster& cluster) {
-    cluster.names_bodies = false;
-    publish(cluster, kMessages);
-    cluster.checkpoint();
-    fill_new_node_slowly(cluster, 1, 4);
-    EXPECT_GT(cluster.stored_bodies(4), 4 * kMessages);
-  });
-}
-
 TEST(SharedCopiesTest, AReturningNodeGetsEachBodyOnceFromTheLogs) {
   simulate(1, [](FanOutCluster& cluster) {
     cluster.stop(3);
     cluster.run(1'000);
     publish(cluster, kMessages);
-    cluster.one_group_at_a_time = true;
+    cluster.writes_each_frame = true;
     cluster.received.clear();
     cluster.start(3);
     cluster.settle();
@@ -79,7 +69,7 @@ TEST(SharedCopiesTest, ARepairFetchesTheBodyOnceFromEachPeerAndStoresItOnce) {
   simulate(1, [](FanOutCluster& cluster) {
     publish(cluster, kMessages);
     cluster.damage(2, {3});
-    cluster.one_group_at_a_time = true;
+    cluster.writes_each_frame = true;
     cluster.received.clear();
     cluster.run(1'000);
     cluster.settle();

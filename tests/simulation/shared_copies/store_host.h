@@ -46,7 +46,7 @@ class StoreHost final : public replica::Transport,
   StoreHost(const StoreHost&) = delete;
   StoreHost& operator=(const StoreHost&) = delete;
 
-  void start(const replica::ReplicaOptions& options, const std::function<bool()>& names_bodies) {
+  void start(const replica::ReplicaOptions& options) {
     files_ = std::make_shared<simulation::LossyFiles>();
     env_ = rocksdb::NewCompositeEnv(files_);
     storage::DiscOptions disc;
@@ -63,12 +63,13 @@ class StoreHost final : public replica::Transport,
         [](const std::function<void()>& work) { work(); }, [] {},
         [this](const Error& why) { on_unreadable(why); });
     bodies_ = std::make_unique<replica::BodyExchange>(
-        *node, replica::BodyExchange::Links{names_bodies, quick_digest});
+        *node, replica::BodyExchange::Links{[] { return true; }, quick_digest});
     copies = std::make_unique<replica::CopyRepair>(
         *node, replica::CopyRepair::Links{storage::scrub_of(*store_), [](auto) { return true; },
                                           [] { return true; },
                                           [](auto) { return std::vector<raft::NodeId>(); },
-                                          [](auto uid) { return "q" + std::to_string(uid); }});
+                                          [](auto uid) { return "q" + std::to_string(uid); },
+                                          [] { return true; }});
     repair = std::make_unique<queue_logs::QueueRepair>(
         queue_logs::QueueRepair::Links{*node, *copies, clock_, logger_, [] {}});
     require(node->load([this](storage::GroupUid uid) { return machine(uid); }));
