@@ -230,9 +230,9 @@ TEST_F(HistoryCheckerTest, ARejectedMessageMustReachItsDeadLetterQueueOnce) {
   deliver(0, 8).queue = 1;
   EXPECT_EQ(broken(), "");
   deliver(0, 10).queue = 1;
-  EXPECT_EQ(broken(), "repetition-has-a-reason repetition-is-marked");
+  EXPECT_EQ(broken(), "repetition-is-marked transfer-is-stored-once");
   set_fault(Fault::Kind::crash, {2}, 7, 9);
-  EXPECT_EQ(broken(), "");
+  EXPECT_EQ(broken(), "repetition-is-marked transfer-is-stored-once");
 }
 
 TEST_F(HistoryCheckerTest, AMessageReachesExactlyTheQueuesOfItsRoute) {

@@ -12,7 +12,6 @@
 #include "node/broker/policies/policy_keys.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/wire/amqp091/methods.h"
-#include "tests/simulation/combined/once_draw.h"
 #include "tests/simulation/combined/queue_versions.h"
 #include "tests/simulation/combined/run.h"
 
@@ -136,11 +135,6 @@ TEST_F(DrawTest, EachPolicyKeyIsDrawnInAValidPolicy) {
                            {"federation-upstream-set", kOfFederation},
                            {"federation-upstream-pattern", kOfFederation},
                            {"protected", kOfProtection}});
-}
-
-TEST_F(DrawTest, TheProductHasTheFlagsOnWhichTheDrawDepends) {
-  EXPECT_TRUE(product_has_flag(kAtomicTransfersFlag));
-  EXPECT_TRUE(product_has_flag(kDeduplicationWindowFlag));
 }
 
 TEST_F(DrawTest, EachExchangeTypeIsDrawn) {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/feature_list.h"
-
 namespace warren::simulation::combined {
 namespace {
 
@@ -50,10 +48,6 @@ void add_result_queue(Prng& prng, Flow& flow, Plan& plan) {
 
 }  // namespace
 
-bool product_has_flag(std::string_view name) {
-  return std::ranges::any_of(kFeatureFlags, [name](const auto& flag) { return flag.name == name; });
-}
-
 void add_flow_with_commits(Prng& prng, Plan& plan) {
   Flow flow;
   flow.name = fmt::format("f{}", plan.flows.size());
@@ -68,7 +62,6 @@ void add_flow_with_commits(Prng& prng, Plan& plan) {
 }
 
 void draw_deduplication_windows(Prng& prng, Plan& plan) {
-  if (!product_has_flag(kDeduplicationWindowFlag)) return;
   for (Flow& flow : plan.flows) {
     if (!prng.chance(1, flow.result_queues.empty() ? 4 : 2)) continue;
     for (PublisherPlan& publisher : flow.publishers)

@@ -1,17 +1,9 @@
 #pragma once
 // Draws the features that store a message only once: atomic commits and deduplication windows.
 
-#include <string_view>
-
 #include "tests/simulation/combined/plan.h"
 
 namespace warren::simulation::combined {
-
-inline constexpr std::string_view kAtomicTransfersFlag = "atomic_transfers";
-inline constexpr std::string_view kDeduplicationWindowFlag = "deduplication_window";
-
-/// Whether the product's table of feature flags has this name.
-bool product_has_flag(std::string_view name);
 
 /// Adds a queue of jobs whose workers use transactions, and the queues for their results. No client
 /// purges or deletes these queues and no limit drops from them, so each commit shows its effect.

@@ -6,8 +6,6 @@ namespace {
 
 class OnceRulesTest : public HistoryCheckerTest {
  protected:
-  OnceRulesTest() { history.has_atomic_transfers = true; }
-
   /// The worker on node 1 commits its answers to these deliveries, and one result for each route.
   Commit& commit(int at, std::vector<std::size_t> settled,
                  const std::vector<std::vector<QueueId>>& routes) {
@@ -65,9 +63,6 @@ TEST_F(OnceRulesTest, NoFaultDoublesTheDeadLetterOfALoggedMessage) {
   EXPECT_EQ(broken(), "repetition-is-marked transfer-is-stored-once");
   queue().type = Queue::Type::non_durable;
   EXPECT_EQ(broken(), "");
-  queue().type = Queue::Type::quorum;
-  history.has_atomic_transfers = false;
-  EXPECT_EQ(broken(), "");
 }
 
 TEST_F(OnceRulesTest, AMessageThatIsRejectedTwiceDiesOnce) {
@@ -115,8 +110,6 @@ TEST_F(OnceRulesTest, ADeadLetterIsNotDeliveredByItsSourceAfterwards) {
   deliver_from(1, 0, 8);
   deliver(0, 20, Answer::rejected).is_redelivered = true;
   EXPECT_EQ(broken(), "dead-letter-is-final");
-  history.has_atomic_transfers = false;
-  EXPECT_EQ(broken(), "");
 }
 
 TEST_F(OnceRulesTest, AMessageIsNotBothAcknowledgedAndDeadLettered) {

@@ -223,7 +223,7 @@ Plan draw_plan(Prng& prng) {
   Plan plan;
   plan.layout = pick<Layout>(prng, {{3}, {3}, {3}, {1, 2}, {1, 2}, {3, 1}, {5}, {3, 0, true}});
   plan.has_library_defaults = prng.chance(1, 3);
-  const bool has_commits = prng.chance(1, 3) && product_has_flag(kAtomicTransfersFlag);
+  const bool has_commits = prng.chance(1, 3);
   for (int flow = has_commits ? 1 : 0; flow < 3; ++flow) add_flow(prng, plan);
   // A run with few kinds of fault has few reasons behind which a loss can hide.
   for (int kinds = pick(prng, {1, 1, 2, 2, 3, 6}); kinds > 0; --kinds) {

@@ -11,7 +11,6 @@
 #include "tests/simulation/combined/copy_comparer.h"
 #include "tests/simulation/combined/copy_watch.h"
 #include "tests/simulation/combined/fault_injector.h"
-#include "tests/simulation/combined/once_draw.h"
 #include "tests/simulation/combined/planned_changes.h"
 #include "tests/simulation/combined/queue_alterer.h"
 #include "tests/simulation/combined/queue_versions.h"
@@ -81,8 +80,6 @@ class Run {
     metadata::PutCluster level;
     level.def.choose_level(plan_.level);
     admin_.apply("liveness", site_.machine(0), level);
-    const auto& flags = site_.machine(0).app()->broker().catalogue().cluster().flags;
-    scene_.history.has_atomic_transfers = std::ranges::count(flags, kAtomicTransfersFlag) != 0;
     for (QueueId id = 0; id < plan_.queues.size(); ++id)
       for (const bool is_operator : {false, true})
         if (const auto definition = queue_policy(plan_, id, is_operator); !definition.empty())

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "node/app/app_options.h"
 #include "node/queues/logs/copy_machine.h"
 #include "tests/simulation/turn/turn_bound.h"
@@ -57,9 +56,7 @@ broker::ContentsHost App::contents_host() {
   return {replica,
           machine_.disc,
           [this](metadata::QueueUid uid) { return broker().queues().served(uid); },
-          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); },
-          nullptr,
-          broker().catalogue().has_flag(Feature::logged_backlogs)};
+          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); }};
 }
 
 void App::check_queue_faults() const {

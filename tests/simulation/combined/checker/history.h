@@ -311,7 +311,6 @@ struct History {
   std::set<std::uint16_t> stream_keys;   ///< likewise
   Micros full_turn{0};                   ///< the length of a turn that leaves work for the next one
   bool has_quorum_priorities{false};     ///< by the compatibility level
-  bool has_atomic_transfers{false};      ///< The cluster has the feature flag of this name.
   bool began_with_one_node{false};
 };
 

@@ -48,8 +48,7 @@ void check_death(const Evidence& evidence, QueueId source, const Delivery& lette
 }  // namespace
 
 bool is_transferred_once(const Evidence& evidence, QueueId queue, const Message& message) {
-  if (!evidence.history.has_atomic_transfers || evidence.restored_backup(queue) != nullptr ||
-      !remembers_transfer(evidence, queue, message))
+  if (evidence.restored_backup(queue) != nullptr || !remembers_transfer(evidence, queue, message))
     return false;
   const auto source = evidence.dead_letter_source(queue);
   if (!source) return message.delay != 0 && is_logged_by_exchange(evidence, message);
