@@ -18,12 +18,24 @@ broker::ContentsSlice decode_saved_slice(std::string_view bytes) {
 
 }  // namespace
 
-BackupTaker::BackupTaker(Site& site, Scene& scene, QueueId queue)
+BackupTaker::BackupTaker(Site& site, Scene& scene, QueueId queue, Timing timing)
     : site_(site),
       scene_(scene),
       queue_(queue),
+      timing_(timing),
       next_at_(site.world.now() + site.world.prng.between(5, 35) * kSecond) {
   tick();
+}
+
+void BackupTaker::save() {
+  next_at_ = 0;
+  begin_backup();
+}
+
+void BackupTaker::restore() {
+  next_at_ = 0;
+  scene_.history.backups.at(saved_).is_restored = true;
+  slices_to_load_.insert(slices_to_load_.end(), slices_.begin(), slices_.end());
 }
 
 void BackupTaker::tick() {
@@ -32,7 +44,7 @@ void BackupTaker::tick() {
   whole_nodes::App* app = pick(world.prng, site_.machines())->app();
   if (app == nullptr || world.now() < next_at_) return;
   if (loaded_ < slices_to_load_.size()) return load_slice(*app);
-  if (!is_reading_ && scene_.phase == Phase::traffic) begin_backup();
+  if (!is_reading_ && scene_.phase == Phase::traffic && timing_ == Timing::periodic) begin_backup();
   if (is_reading_) read_slice(*app);
 }
 
@@ -77,6 +89,7 @@ void BackupTaker::take_slice(broker::ReadOutcome outcome) {
     slices_to_load_.swap(slices_);
     backup_.is_restored = true;
   }
+  saved_ = history.backups.size();
   history.backups.push_back(std::move(backup_));
   next_at_ = world.now() + world.prng.between(0, 8 * kSecond);
 }
@@ -85,7 +98,7 @@ void BackupTaker::load_slice(whole_nodes::App& app) {
   const std::vector<Queue>& queues = scene_.history.queues;
   const std::string& name = queues[queues[queue_].restored_into.value_or(queue_)].name;
   const auto* def = app.broker().catalogue().find_queue("/", name);
-  if (def == nullptr || !app.broker().queues().served(def->uid)) return;
+  if (def == nullptr || def->uid == uid_ || !app.broker().queues().served(def->uid)) return;
   const broker::LoadRequest request{uid_, false, decode_saved_slice(slices_to_load_[loaded_])};
   const auto job = std::make_shared<broker::LoadJob>(app.contents_host(), *def, request);
   run_job(

@@ -15,8 +15,18 @@ namespace warren::simulation::combined {
 /// It begins backups from its construction until the traffic ends, and repeats each failed step.
 class BackupTaker {
  public:
-  BackupTaker(Site& site, Scene& scene, QueueId queue);
+  /// With `on_request`, only save() and restore() begin any work.
+  enum class Timing : std::uint8_t { periodic, on_request };
 
+  BackupTaker(Site& site, Scene& scene, QueueId queue, Timing timing = Timing::periodic);
+
+  /// These four require is_done(). The last three refer to the last backup.
+  void save();
+  void restore();
+  const Backup& saved() const { return scene_.history.backups.at(saved_); }
+  broker::Position end() const { return request_.until; }
+
+  QueueId queue() const { return queue_; }
   bool is_done() const { return !is_reading_ && loaded_ == slices_to_load_.size(); }
 
  private:
@@ -35,6 +45,8 @@ class BackupTaker {
   Site& site_;
   Scene& scene_;
   const QueueId queue_;
+  const Timing timing_;
+  std::size_t saved_{0};  ///< an index in the history
   std::uint64_t attempt_{0};
   Micros next_at_;  ///< of the next backup, or of the next attempt if this one has no result
   bool is_reading_{false};

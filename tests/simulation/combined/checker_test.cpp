@@ -130,9 +130,9 @@ TEST_F(HistoryCheckerTest, APurgeExplainsNoMoreLossesThanItHasCounted) {
   publish(12);
   publish(13);
   Request& purge = request(Request::Kind::purge, 10, 30);
-  purge.purged = 2;
+  purge.count = 2;
   EXPECT_EQ(broken(), "purge-acts-once");
-  purge.purged = 4;
+  purge.count = 4;
   EXPECT_EQ(broken(), "");
   publish(31);
   EXPECT_EQ(broken(), "loss-has-a-reason");
@@ -150,7 +150,7 @@ TEST_F(HistoryCheckerTest, APurgeThatWasGivenUpOnAnIsolatedNodeExplainsNothing) 
 
 TEST_F(HistoryCheckerTest, ARepetitionReplacesAPurgedMessageUnlessItIsDeduplicated) {
   Message& message = publish_twice(10);
-  request(Request::Kind::purge, 10, 10).purged = 1;
+  request(Request::Kind::purge, 10, 10).count = 1;
   EXPECT_EQ(broken(), "loss-has-a-reason");
   message.is_deduplicated = true;
   EXPECT_EQ(broken(), "");
@@ -159,7 +159,7 @@ TEST_F(HistoryCheckerTest, ARepetitionReplacesAPurgedMessageUnlessItIsDeduplicat
 TEST_F(HistoryCheckerTest, APurgeLeavesAJobInWork) {
   publish(5);
   deliver(0, 6, Answer::none);
-  request(Request::Kind::purge, 10, 11).purged = 1;
+  request(Request::Kind::purge, 10, 11).count = 1;
   close(1, 15);
   EXPECT_EQ(broken(), "loss-has-a-reason");
   close(1, 9);

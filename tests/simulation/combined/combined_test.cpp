@@ -6,6 +6,7 @@
 #include <numeric>
 #include <sstream>
 
+#include "tests/simulation/combined/operated_draw.h"
 #include "tests/simulation/combined/run.h"
 #include "tests/simulation/standby/seeds.h"
 #include "tests/simulation/whole_nodes/operator.h"
@@ -24,6 +25,15 @@ std::string report(std::uint64_t seed, const Plan& plan, const Outcome& outcome)
   for (const Fault& fault : outcome.history.faults)
     text += fmt::format("\n  {} of {} from {} to {}", name_of(fault.kind), fault.nodes,
                         time_text(fault.span.begin), time_text(fault.span.end));
+  if (!plan.is_operated) return text;
+  for (const Outage& outage : outcome.history.outages)
+    text += fmt::format("\n  outage of {} from {} to {}", plan.queues[outage.queue].name,
+                        time_text(outage.span.begin), time_text(outage.span.end));
+  for (const Request& request : outcome.history.requests)
+    if (request.kind != Request::Kind::declare && !request.is_refused)
+      text += fmt::format("\n  {} of {} from {} to {}, which counts {}", name_of(request.kind),
+                          plan.queues[request.queue].name, time_text(request.sent_at),
+                          time_text(request.succeeded_at), request.count);
   return text;
 }
 
@@ -37,12 +47,13 @@ bool is_wanted(const Plan& plan) {
   return true;
 }
 
-constexpr std::uint64_t kSeedsOfShortRun = 20, kSeedsOfFullRun = 300;
+constexpr std::uint64_t kSeedsOfShortRun = 20, kSeedsOfFullRun = 300, kOperatedSeeds = 10;
 
-void check_seeds(const std::vector<std::uint64_t>& seeds) {
+void check_seeds(const std::vector<std::uint64_t>& seeds,
+                 const std::function<Plan(Prng&)>& draw = draw_plan) {
   std::map<std::string, std::size_t> totals;
   const sites::SeedRun check = [&](World& world, std::uint64_t seed) {
-    const Plan plan = draw_plan(world.prng);
+    const Plan plan = draw(world.prng);
     if (!is_wanted(plan)) return;
     ++totals["all runs"];
     const Outcome outcome = run_plan(world, plan);
@@ -58,6 +69,9 @@ void check_seeds(const std::vector<std::uint64_t>& seeds) {
     totals["all finished backups"] += outcome.history.backups.size();
     totals["all commits"] += outcome.history.commits.size();
     totals["all messages that the operator has taken"] += outcome.history.removals.size();
+    totals["all outages of queues"] += outcome.history.outages.size();
+    totals["all ends of operated queues"] += outcome.history.endings.size();
+    totals["all backups of flows"] += outcome.history.flow_backups.size();
     totals["all pauses"] += outcome.history.pauses.size();
     totals["all observations"] += outcome.history.observations.size();
     for (const Commit& commit : outcome.history.commits)
@@ -77,6 +91,11 @@ TEST(CombinedSimulation, TheFurtherSeedsOfTheFullRunKeepTheGuarantees) {
   std::vector<std::uint64_t> seeds(kSeedsOfFullRun - kSeedsOfShortRun);
   std::iota(seeds.begin(), seeds.end(), kSeedsOfShortRun + 1);
   check_seeds(seeds);
+}
+
+TEST(CombinedSimulation, EachSeedWithAnOperatorKeepsTheLaw) {
+  check_seeds(test_seeds(kOperatedSeeds),
+              [](Prng& prng) { return draw_operated_plan(prng, chosen_switches()); });
 }
 
 TEST(CombinedSimulation, AQueueThatIsTakenOutOfServiceFailsTheRun) {

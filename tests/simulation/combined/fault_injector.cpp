@@ -110,6 +110,7 @@ void FaultInjector::play_incident() {
   const std::size_t first = faults.size();
   if (world.prng.chance(1, 2)) {
     hurry_all(clients_);
+    on_hurry();
     world.run(world.now() +
               world.prng.between(0, pick<Micros>(world.prng, {4'000, 10'000, 30'000})));
   }

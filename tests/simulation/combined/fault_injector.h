@@ -1,6 +1,7 @@
 #pragma once
 // Causes the faults of a plan, and records them.
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -16,6 +17,9 @@ class FaultInjector {
 
   /// Runs the world through one fault, or two that coincide, until all nodes serve again.
   void play_incident();
+
+  /// Called when the clients are hurried before a fault.
+  std::function<void()> on_hurry{[] {}};
 
  private:
   std::set<int> choose_nodes(Fault::Kind kind);

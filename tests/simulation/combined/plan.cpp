@@ -199,7 +199,8 @@ Prng generator_for(std::string_view feature, Prng original) {
 const char* name_of(Fault::Kind kind) { return kFaultNames.at(static_cast<std::size_t>(kind)); }
 
 const char* name_of(Request::Kind kind) {
-  return std::array{"declare", "purge", "delete", "unbind"}.at(static_cast<std::size_t>(kind));
+  return std::array{"declare", "purge", "delete", "unbind", "delete exchange"}.at(
+      static_cast<std::size_t>(kind));
 }
 
 const Flow& Plan::flow_of(QueueId queue) const {
@@ -275,6 +276,7 @@ std::string describe(const Plan& plan) {
   for (const Flow& flow : plan.flows) {
     text += fmt::format("\n  exchange '{}' {}{}", flow.exchange, flow.exchange_type,
                         kEntries.at(static_cast<std::size_t>(flow.entry)));
+    for (const std::string& name : flow.switches) text += ", " + name;
     if (flow.has_delay_operator) text += ", cancelled and released messages";
     for (const PublisherPlan& publisher : flow.publishers) {
       text += access_text(publisher.access);

@@ -45,9 +45,14 @@ struct WorkerPlan {
   bool uses_amqp10{false};
   bool uses_transactions{false};  ///< It commits results together with its answers.
   Access access{Access::amqp};
+  std::uint64_t jobs_per_failure{8};
+  bool deletes_letter_exchange{false};  ///< It sometimes does so right behind a rejection.
 };
 
 struct QueuePlan {
+  /// The way back after the operator has taken the queue out of service.
+  enum class Failure : std::uint8_t { never, retried, rescued };
+
   QueueId id{0};
   std::vector<int> keys{};  ///< Its bindings match these keys. A dead letter queue has none.
   std::vector<WorkerPlan> workers{};
@@ -67,6 +72,9 @@ struct QueuePlan {
   bool has_operator_policy{false};
   /// Settings that must change no guarantee. An altered queue has those that its type accepts.
   boost::json::object neutral_arguments{}, neutral_policy{};
+  std::vector<int> letter_keys{};  ///< Its bindings to Flow::letter_exchange match these keys.
+  bool is_deleted_if_empty{false};
+  Failure failure{Failure::never};
 };
 
 struct PublisherPlan {
@@ -83,6 +91,7 @@ struct PublisherPlan {
   bool is_named{false};  ///< Its stream drops the publishing ids that it repeats.
   int burst{0};          ///< Now and then it sends this many messages at once.
   bool sends_huge_messages{false};
+  bool binds_without_waiting{false};  ///< Some of its publishes follow a binding with `nowait`.
 };
 
 /// An exchange with its publishers and queues.
@@ -100,6 +109,9 @@ struct Flow {
   std::vector<QueueId> result_queues{};
   /// The operator cancels and releases its delayed messages, some of which are due after the run.
   bool has_delay_operator{false};
+  std::string letter_exchange{};        ///< Without it, dead letters use the default exchange.
+  bool is_backed_up{false};             ///< The operator backs all its queues up together.
+  std::vector<std::string> switches{};  ///< the names of those that an operated run has drawn
 
   bool chooses_one_queue() const {
     return exchange_type.ends_with("-hash") || exchange_type.ends_with("-random");
@@ -114,6 +126,9 @@ struct Flow {
 };
 
 struct Plan {
+  /// An operator acts on any queue at any moment. The checker then holds only the law, but in its
+  /// strict form, and compares it with the broker's counters.
+  bool is_operated{false};
   Layout layout;
   std::vector<Queue> queues;
   std::vector<Flow> flows;

@@ -6,6 +6,7 @@
 #include "node/protocols/mqtt/mqtt.h"
 #include "node/protocols/stream/access/entry_conversion.h"
 #include "node/wire/amqp10/message/conversion.h"
+#include "tests/simulation/combined/account_watch.h"
 #include "tests/simulation/combined/backup_taker.h"
 #include "tests/simulation/combined/clients/roles.h"
 #include "tests/simulation/combined/copy_comparer.h"
@@ -40,8 +41,11 @@ class Run {
   Run(World& world, const Plan& plan, History& history)
       : world_(world),
         plan_(plan),
+        accounts_(history),
         site_(world, plan.layout.nodes + plan.layout.spares),
-        scene_{world, site_, sockets_, history, plan} {}
+        scene_{world, site_, sockets_, history, plan} {
+    scene_.hurry_clients = [this] { hurry_all(clients_); };
+  }
 
   Verdict play() {
     install_cluster();
@@ -50,6 +54,7 @@ class Run {
     add_clients();
     add_tools();
     await_clients(clients_);
+    add_shovels();
     run_traffic();
     return finish();
   }
@@ -62,6 +67,9 @@ class Run {
     if (plan_.bounds_seed != 0) site_.adjust_queues = SmallBounds::shrink;
     for (int slot = 0; slot < layout.nodes + layout.spares; ++slot)
       site_.machine(slot).processor.set_full_turn(plan_.full_turn);
+    if (plan_.is_operated) site_.inspector = &accounts_;
+    if (std::ranges::any_of(plan_.queues, [](const Queue& each) { return !!each.shovelled_to; }))
+      site_.make_service = make_shovel_service;
     if (plan_.has_little_memory) site_.memory_bytes = 64 << 20;
     scene_.history.full_turn = plan_.full_turn;
     for (int spare = 0; spare < layout.spares; ++spare)
@@ -114,7 +122,7 @@ class Run {
     const Queue& queue = plan_.queues[settings.id];
     if (queue.type == Queue::Type::mqtt_session)
       return clients_.push_back(make_mqtt_subscriber(scene_, flow, settings));
-    if (queue.lifetime == Queue::Lifetime::auto_delete ||
+    if ((queue.lifetime == Queue::Lifetime::auto_delete && !plan_.is_operated) ||
         queue.lifetime == Queue::Lifetime::exclusive)
       return clients_.push_back(make_tenant(scene_, settings.id));
     clients_.push_back(make_owner(scene_, flow, settings));
@@ -133,11 +141,22 @@ class Run {
     if (plan_.has_observer) api_users_.push_back(make_observer(scene_));
     for (const Flow& flow : plan_.flows) {
       if (flow.has_delay_operator) api_users_.push_back(make_delay_operator(scene_, flow));
+      if (flow.is_backed_up) api_users_.push_back(make_flow_backup(scene_, flow));
       for (const QueuePlan& queue : flow.queues) {
+        if (queue.failure != QueuePlan::Failure::never)
+          api_users_.push_back(make_rescuer(scene_, queue.id));
         if (queue.is_paused) api_users_.push_back(make_pauser(scene_, queue.id));
         if (queue.loses_messages_to_operator) api_users_.push_back(make_mover(scene_, queue.id));
       }
     }
+  }
+
+  void add_shovels() {
+    for (const Queue& queue : plan_.queues)
+      if (queue.shovelled_to)
+        admin_.apply("liveness", site_.machine(0),
+                     shovel_command(queue, plan_.queues[*queue.shovelled_to],
+                                    pick(world_.prng, {1, 10, 1'000})));
   }
 
   void await_clients(const auto& clients) {
@@ -157,11 +176,16 @@ class Run {
     for (QueueId id = 0; id < plan_.queues.size(); ++id)
       if (plan_.plan_of(id).is_backed_up) backups_.emplace_back(site_, scene_, id);
     FaultInjector faults(site_, scene_, plan_, clients_);
+    faults.on_hurry = [this] {
+      for (const auto& user : api_users_) user->hurry();
+    };
+    scene_.is_operable = true;
     for (const Micros end = world_.now() + kTrafficTime; world_.now() < end;) {
       site_.run_for(world_.prng.between(2'000, 14'000));
       alterer.anticipate_fault();
       if (!plan_.faults.empty()) faults.play_incident();
     }
+    scene_.is_operable = false;
     world_.run(world_.now() + kRecovery);
   }
 
@@ -196,6 +220,7 @@ class Run {
 
   World& world_;
   const Plan& plan_;
+  AccountWatch accounts_;
   std::optional<PlannedChanges> changes_;  ///< A node that ends may still answer its commands.
   std::optional<QueueAlterer> alterer_;
   std::deque<BackupTaker> backups_;
@@ -217,6 +242,7 @@ Outcome run_plan(World& world, const Plan& plan) {
   outcome.history.queues = plan.queues;
   outcome.history.has_quorum_priorities = plan.level >= metadata::CompatLevel::v4_2;
   outcome.history.began_with_one_node = plan.layout.nodes == 1;
+  outcome.history.is_operated = plan.is_operated;
   const SmallBounds bounds(plan.bounds_seed);
   try {
     outcome.verdict = Run(world, plan, outcome.history).play();

@@ -7,6 +7,7 @@
 #include "node/queues/logs/copy_machine.h"
 #include "tests/simulation/turn/turn_bound.h"
 #include "tests/simulation/whole_nodes/inspector.h"
+#include "tests/simulation/whole_nodes/planned_fault.h"
 
 namespace warren::simulation::whole_nodes {
 
@@ -53,16 +54,16 @@ App::~App() {
 
 broker::ContentsHost App::contents_host() {
   replica::ReplicaNode& replica = group().replica();
-  return {replica,
-          machine_.disc,
+  return {replica, machine_.disc,
           [this](metadata::QueueUid uid) { return broker().queues().served(uid); },
           [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); }};
 }
 
 void App::check_queue_faults() const {
-  if (broker().queues().faults().count() != 0)
-    throw Violation{"queue-stays-in-service",
-                    fmt::format("a fault has stopped a queue on {}", machine_.name)};
+  for (const auto& [uid, fault] : broker().queues().faults().own())
+    if (fault.notice.cause != kFaultByOperator)
+      throw Violation{"queue-stays-in-service", fmt::format("a fault has stopped a queue on {}: {}",
+                                                            machine_.name, fault.notice.cause)};
 }
 
 void App::on_frame(raft::NodeId peer, Lane lane, const std::shared_ptr<const std::string>& frame) {

@@ -16,7 +16,10 @@ struct Verdict {
   std::map<std::string, std::size_t> reasons;
 };
 
-void check_losses(const Evidence& evidence, Verdict& verdict);
+void check_law(const Evidence& evidence, Verdict& verdict);
+void check_accounts(const Evidence& evidence, Verdict& verdict);
+void check_flow_backups(const Evidence& evidence, Verdict& verdict);
+void check_stops_and_restores(const Evidence& evidence, Verdict& verdict);
 void check_repetitions(const Evidence& evidence, Verdict& verdict);
 void check_order(const Evidence& evidence, Verdict& verdict);
 void check_service(const Evidence& evidence, Verdict& verdict);
@@ -49,6 +52,10 @@ bool was_taken_by_operator(const Evidence& evidence, QueueId queue, MessageId me
 /// The times at which the queue may have been paused.
 std::vector<Span> paused_times(const Evidence& evidence, QueueId queue);
 
+/// Whether a worker or the operator has taken the message from the queue, or from one behind it.
+bool is_finished(const Evidence& evidence, QueueId queue, MessageId id);
+/// The reason why a message may never have entered a queue of its route, or have left it uncounted.
+Reason reason_for_loss(const Evidence& evidence, QueueId queue, MessageId id);
 /// The reason why an auto-delete, exclusive or expiring queue may have ended with the message.
 Reason lost_with_temporary_queue(const Evidence& evidence, QueueId queue, MessageId message);
 
@@ -57,10 +64,18 @@ inline Verdict check(const History& recorded) {
   const History history = with_commits_resolved(recorded);
   const Evidence evidence(history);
   Verdict verdict;
-  for (const auto rule : {check_losses, check_repetitions, check_order, check_service,
-                          check_alterations, check_limits, check_tenures, check_backups,
-                          check_commits, check_dead_letters_are_final, check_windows, check_alarms,
-                          check_named_publishers, check_removals, check_pauses, check_observations})
+  check_law(evidence, verdict);
+  check_removals(evidence, verdict);
+  // The other rules do not know that a queue may be out of service, or fed by a shovel.
+  if (history.is_operated) {
+    check_accounts(evidence, verdict);
+    check_flow_backups(evidence, verdict);
+    return verdict;
+  }
+  for (const auto rule :
+       {check_stops_and_restores, check_repetitions, check_order, check_service, check_alterations,
+        check_limits, check_tenures, check_backups, check_commits, check_dead_letters_are_final,
+        check_windows, check_alarms, check_named_publishers, check_pauses, check_observations})
     rule(evidence, verdict);
   return verdict;
 }

@@ -23,13 +23,28 @@ bool is_delivered_again(const Evidence& evidence, const Delivery& job) {
   return evidence.deliveries(job.queue, job.message).back() != &job;
 }
 
+/// Whether each result may have ended with its queue or in a purge before a worker saw it.
+bool may_hide_its_results(const Evidence& evidence, const Commit& commit) {
+  const auto may_be_emptied = [&](QueueId queue) {
+    return evidence.may_be_absent(queue, {commit.sent_at, kNever}) ||
+           std::ranges::any_of(evidence.history.requests, [&](const Request& request) {
+             return request.queue == queue && request.kind == Request::Kind::purge &&
+                    request.succeeded_at >= commit.sent_at;
+           });
+  };
+  return std::ranges::all_of(commit.results, [&](MessageId result) {
+    return std::ranges::all_of(evidence.history.messages[result].queues, may_be_emptied);
+  });
+}
+
 /// A commit without an answer shows its effect by its results. If it has none, only the return of a
 /// job shows anything.
 Commit::Effect effect_of_commit(const Evidence& evidence, const Commit& commit) {
   using enum Commit::Effect;
   if (commit.succeeded_at != kNever) return whole;
   if (commit.is_refused()) return nothing;
-  if (!commit.results.empty()) return first_result_at(evidence, commit) == kNever ? nothing : whole;
+  if (first_result_at(evidence, commit) != kNever) return whole;
+  if (!commit.results.empty()) return may_hide_its_results(evidence, commit) ? unknown : nothing;
   const auto has_returned = [&evidence](std::size_t index) {
     const Delivery& job = evidence.history.deliveries[index];
     return job.is_final() && is_delivered_again(evidence, job) &&
@@ -45,6 +60,8 @@ Micros result_stored_at(const Evidence& evidence, const Commit& commit, MessageI
   for (const QueueId queue : evidence.history.messages[result].queues)
     if (const Micros at = first_delivery_at(evidence, queue, result); at != kNever)
       stored_at = std::max(stored_at, at);
+    else if (evidence.history.is_operated)
+      stored_at = std::max(stored_at, evidence.in_flight(commit.sent_at).end);
   return stored_at;
 }
 

@@ -127,7 +127,9 @@ Deliveries Evidence::deliveries(QueueId queue, MessageId message) const {
 
 std::optional<QueueId> Evidence::dead_letter_source(QueueId queue) const {
   for (QueueId source = 0; source < history.queues.size(); ++source)
-    if (history.queues[source].dead_letter_queue == queue) return source;
+    if (history.queues[source].dead_letter_queue == queue ||
+        history.queues[source].letter_queue_of_even_keys == queue)
+      return source;
   return std::nullopt;
 }
 
@@ -173,6 +175,37 @@ Span Evidence::in_flight(Micros sent_at) const {
   return span;
 }
 
+Micros Evidence::done_by(QueueId queue, Micros time) const {
+  Micros end = in_flight(time).end;
+  for (const Outage& outage : history.outages)
+    if (outage.queue == queue && outage.span.begin <= end && outage.span.end + kRecovery >= time)
+      end = std::max(end, in_flight(outage.span.end + kRecovery).end);
+  return end;
+}
+
+const Outage* Evidence::outage_during(QueueId queue, Span span) const {
+  for (const Outage& outage : history.outages)
+    if (outage.queue == queue && span.overlaps({outage.span.begin, outage.span.end + kTransit}))
+      return &outage;
+  return nullptr;
+}
+
+std::size_t Evidence::counted(QueueId queue, std::uint64_t Account::*counter) const {
+  std::size_t sum = 0;
+  for (const Account& account : history.accounts)
+    if (account.queue == queue) sum += account.*counter;
+  return sum;
+}
+
+std::size_t Evidence::most_unacknowledged(QueueId queue, Span span) const {
+  std::size_t most = 0;
+  for (const Account& account : history.accounts)
+    for (const Account::Level& level : account.unacknowledged)
+      if (account.queue == queue && level.span.overlaps(span))
+        most = std::max<std::size_t>(most, level.count);
+  return most;
+}
+
 bool Evidence::was_stranded(ConnectionId id, Micros sent_at) const {
   const Connection& connection = history.connections[id];
   const Micros known_at = connection.open.end + kClientLatency;
@@ -186,6 +219,7 @@ bool Evidence::was_stranded(ConnectionId id, Micros sent_at) const {
 }
 
 std::optional<Span> Evidence::effect_of(const Request& request) const {
+  if (request.is_refused) return std::nullopt;
   if (request.succeeded_at != kNever) return Span{request.sent_at, request.succeeded_at};
   if (was_stranded(request.connection, request.sent_at)) return std::nullopt;
   return Span{request.sent_at, in_flight(history.connections[request.connection].open.end).end};
@@ -267,6 +301,7 @@ Reason Evidence::reason_for_return(const Delivery& delivery, Micros time) const 
   if (delivery.answer == Delivery::Answer::none && connection.open.end <= time + kClientLatency)
     return "unacknowledged when its connection ended";
   const Span unstored{delivery.at, std::min(time, in_flight(released_at(delivery)).end)};
+  if (outage_during(delivery.queue, unstored) != nullptr) return "its queue was out of service";
   const bool is_answer_delayed = std::ranges::any_of(
       faults_during(unstored),
       [&](const Fault* fault) { return fault->nodes.contains(connection.node); });

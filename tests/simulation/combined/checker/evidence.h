@@ -57,6 +57,14 @@ class Evidence {
   Micros longest_calm(Span span) const;
   /// The time during which a frame that a client sends at `sent_at` can take effect.
   Span in_flight(Micros sent_at) const;
+  /// The time by which the queue has done the work that became due at `time`.
+  Micros done_by(QueueId queue, Micros time) const;
+  /// The first outage of the queue that lasts into the span, or null.
+  const Outage* outage_during(QueueId queue, Span span) const;
+  /// The sum of one counter over all nodes that have served the queue.
+  std::size_t counted(QueueId queue, std::uint64_t Account::*counter) const;
+  /// The highest number of unacknowledged messages that the broker has counted during the span.
+  std::size_t most_unacknowledged(QueueId queue, Span span) const;
   /// Whether the connection's node was stalled or without links from before `sent_at` until the
   /// client had left. Such a node knows of the end before it can pass the frame on.
   bool was_stranded(ConnectionId connection, Micros sent_at) const;

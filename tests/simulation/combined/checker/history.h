@@ -68,6 +68,9 @@ struct Queue {
   Micros deduplication_window{0};
   Retention retention{Retention::none};  ///< of a stream
   bool has_consumer_timeout{false};
+  /// This queue also gets the dead letters whose keys are even.
+  std::optional<QueueId> letter_queue_of_even_keys{};
+  std::optional<QueueId> shovelled_to{};
 };
 
 /// The limits that a policy or a version of the arguments gives to a queue. 0 means no limit.
@@ -154,13 +157,41 @@ struct Commit {
 
 struct Request {
   /// `declare` stands for the declaration of the queue and of all its bindings.
-  enum class Kind : std::uint8_t { declare, purge, delete_queue, unbind };
+  /// `delete_exchange` deletes the dead letter exchange that the queue is bound to.
+  enum class Kind : std::uint8_t { declare, purge, delete_queue, unbind, delete_exchange };
 
   Kind kind{Kind::declare};
   QueueId queue{0};
   ConnectionId connection{0};
   Micros sent_at{0}, succeeded_at{kNever};
-  std::size_t purged{0};  ///< the count in the answer to a purge
+  std::size_t count{0};  ///< in the answer to a purge or a deletion
+  bool if_empty{false}, is_refused{false};
+  bool is_rescue{false};  ///< It deletes a failed queue between its backup and its restore.
+};
+
+/// The time from `fail_queue` until the queue is back, or its successor has been restored.
+struct Outage {
+  QueueId queue{0};
+  Span span{};
+};
+
+/// The time at which the first node has noticed the end of a queue.
+struct Ending {
+  QueueId queue{0};
+  Micros at{0};
+};
+
+/// The broker's counters of a queue, for the time during which one node has served it.
+struct Account {
+  struct Level {
+    Span span{};
+    std::uint64_t count{0};
+  };
+
+  QueueId queue{0};
+  std::uint64_t settled{0};  ///< by consumers and by the operator
+  std::uint64_t purged{0}, discarded{0}, dead_lettered{0};
+  std::vector<Level> unacknowledged{};
 };
 
 /// The operator's request to give a queue the type and the arguments of a version.
@@ -219,6 +250,13 @@ struct Backup {
   Span span{};
   std::multiset<MessageId> messages{};
   bool is_restored{false};
+};
+
+/// A finished backup of several queues, between which messages move.
+struct FlowBackup {
+  std::vector<QueueId> queues{};
+  Span span{};
+  std::set<MessageId> messages{};
 };
 
 /// The operator's attempt to take a message out of a queue, or out of a delayed exchange.
@@ -306,12 +344,17 @@ struct History {
   std::vector<Removal> removals;
   std::vector<Pause> pauses;
   std::vector<Observation> observations;
+  std::vector<Outage> outages;
+  std::vector<FlowBackup> flow_backups;
+  std::vector<Account> accounts;  ///< Only an operated run records them, and the endings.
+  std::vector<Ending> endings;
   std::set<std::uint32_t> amqp_methods;  ///< the ids of those that clients have sent
   std::set<std::string> stomp_commands;  ///< likewise
   std::set<std::uint16_t> stream_keys;   ///< likewise
   Micros full_turn{0};                   ///< the length of a turn that leaves work for the next one
   bool has_quorum_priorities{false};     ///< by the compatibility level
   bool began_with_one_node{false};
+  bool is_operated{false};  ///< See Plan::is_operated.
 };
 
 }  // namespace warren::simulation::combined

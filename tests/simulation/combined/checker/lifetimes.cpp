@@ -58,6 +58,7 @@ Reason lost_with_expiry(const Evidence& evidence, QueueId queue, const Message& 
            evidence.is_calm({request.sent_at, request.succeeded_at});
   };
   if (std::ranges::none_of(evidence.history.requests, keeps_queue)) return "queue expired";
+  if (evidence.history.is_operated) return nullptr;
   const QueueId target = evidence.history.queues[queue].dead_letter_queue.value_or(queue);
   for (const Fault* fault : evidence.faults_during({arrival.begin, expired_at + kTransit}))
     if (evidence.may_cost_majority(*fault, target) || cuts_only_copy_off(evidence, *fault, queue))
@@ -89,6 +90,9 @@ void check_successor(const Evidence& evidence, const Tenure& tenure, Verdict& ve
 Reason lost_with_temporary_queue(const Evidence& evidence, QueueId queue, MessageId message) {
   const Queue::Lifetime lifetime = evidence.history.queues[queue].lifetime;
   if (lifetime == Queue::Lifetime::permanent) return nullptr;
+  // check_accounts() demands a reason for each end of such a queue.
+  if (evidence.history.is_operated && lifetime == Queue::Lifetime::auto_delete)
+    return "its last consumer left";
   return lifetime == Queue::Lifetime::expiring
              ? lost_with_expiry(evidence, queue, evidence.history.messages[message])
              : lost_with_tenant(evidence, queue, message);

@@ -6,14 +6,6 @@
 namespace warren::simulation::combined {
 namespace {
 
-bool is_finished(const Evidence& evidence, QueueId queue, MessageId message) {
-  for (const Delivery* delivery : evidence.deliveries(queue, message))
-    if (delivery->answer == Delivery::Answer::acknowledged) return true;
-  if (was_taken_by_operator(evidence, queue, message)) return true;
-  const auto target = evidence.history.queues[queue].dead_letter_queue;
-  return target && is_finished(evidence, *target, message);
-}
-
 /// A node with little memory has no room for a huge message to wait for its queue.
 bool fills_waiting_room(const Evidence& evidence, const Fault& fault, const Message& message) {
   const auto node_of = [&evidence](const Message& sent) {
@@ -70,7 +62,10 @@ Reason lost_with_topology(const Evidence& evidence, QueueId queue, const Message
     return message.wants_confirm ? declared_at : evidence.in_flight(declared_at).end;
   };
   for (const Span absence : evidence.absences(queue)) {
-    if (arrival.begin <= known_at(absence.end)) return "queue deleted";
+    // In an operated run, a deletion must have counted the earlier messages.
+    if (arrival.begin <= known_at(absence.end) &&
+        (!evidence.history.is_operated || arrival.end >= absence.begin))
+      return "queue deleted";
     if (may_enter_deleted_queue(evidence, queue, message, absence))
       return "queue deleted while the node with its only copy was cut off";
   }
@@ -146,69 +141,15 @@ Reason lost_by_auto_ack(const Evidence& evidence, QueueId queue, const Message& 
   return nullptr;
 }
 
-/// A limit explains only the messages that it can have met before its removal was answered.
-Reason lost_by_limit(const Evidence& evidence, QueueId queue, const Message& message) {
-  const Span arrival = evidence.arrival_of(message);
-  if (!message.wants_confirm && evidence.may_refuse(queue, arrival))
-    return "without a confirm, and refused by a full queue";
-  if (evidence.history.queues[queue].dead_letter_queue) return nullptr;
-  return evidence.may_drop(queue, {arrival.begin, kNever}) ? "dropped by a limit" : nullptr;
+Reason lost_by_refusal(const Evidence& evidence, QueueId queue, const Message& message) {
+  return !message.wants_confirm && evidence.may_refuse(queue, evidence.arrival_of(message))
+             ? "without a confirm, and refused by a full queue"
+             : nullptr;
 }
 
 Reason lost_by_retention(const Evidence& evidence, QueueId queue, const Message& message) {
   return evidence.may_pass_retention(queue, message, kNever) ? "removed by retention" : nullptr;
 }
-
-Reason reason_for_loss(const Evidence& evidence, QueueId queue, MessageId id) {
-  const Message& message = evidence.history.messages[id];
-  if (const Reason reason = lost_by_publisher(evidence, message)) return reason;
-  for (const auto rule :
-       {lost_with_topology, lost_as_transient, lost_by_auto_ack, lost_by_limit, lost_by_retention})
-    if (const Reason reason = rule(evidence, queue, message)) return reason;
-  return lost_with_temporary_queue(evidence, queue, id);
-}
-
-/// Whether the message can have been ready during the purge, and was not seen afterwards.
-bool can_have_purged(const Evidence& evidence, const Request& purge, MessageId message) {
-  const auto effect = evidence.effect_of(purge);
-  if (!effect || effect->end < evidence.arrival_of(evidence.history.messages[message]).begin)
-    return false;
-  const Deliveries deliveries = evidence.deliveries(purge.queue, message);
-  return deliveries.empty() || evidence.reason_for_return(*deliveries.back(), effect->end);
-}
-
-/// Assigns missing messages to purges. A purge that has answered takes no more than it has counted.
-class PurgeAccounts {
- public:
-  explicit PurgeAccounts(const Evidence& evidence) : evidence_(evidence) {}
-
-  /// The earliest purge with room is always a right choice, because any later one of its queue
-  /// could take this message and others too.
-  void charge(QueueId queue, MessageId message, Verdict& verdict) {
-    const Request* exhausted = nullptr;
-    for (const Request& purge : evidence_.history.requests) {
-      if (purge.kind != Request::Kind::purge || purge.queue != queue ||
-          !can_have_purged(evidence_, purge, message))
-        continue;
-      if (purge.succeeded_at == kNever || ++taken_[&purge] <= purge.purged) {
-        ++verdict.reasons["lost: purged"];
-        return;
-      }
-      exhausted = &purge;
-    }
-    const std::string story = evidence_.describe(queue, message);
-    if (exhausted == nullptr)
-      verdict.violations.emplace("loss-has-a-reason", story);
-    else
-      verdict.violations.emplace(
-          "purge-acts-once", fmt::format("more is gone than the purges until {} have counted:{}",
-                                         time_text(exhausted->succeeded_at), story));
-  }
-
- private:
-  const Evidence& evidence_;
-  std::map<const Request*, std::size_t> taken_;
-};
 
 /// A node whose queues all have a majority without it can finish its work.
 void check_stop(const Evidence& evidence, const Fault& stop, Verdict& verdict) {
@@ -232,29 +173,19 @@ void check_restore(const Evidence& evidence, QueueId queue, Verdict& verdict) {
 
 }  // namespace
 
-void check_losses(const Evidence& evidence, Verdict& verdict) {
+Reason reason_for_loss(const Evidence& evidence, QueueId queue, MessageId id) {
+  const Message& message = evidence.history.messages[id];
+  if (const Reason reason = lost_by_publisher(evidence, message)) return reason;
+  for (const auto rule : {lost_with_topology, lost_as_transient, lost_by_auto_ack, lost_by_refusal,
+                          lost_by_retention})
+    if (const Reason reason = rule(evidence, queue, message)) return reason;
+  return lost_with_temporary_queue(evidence, queue, id);
+}
+
+void check_stops_and_restores(const Evidence& evidence, Verdict& verdict) {
   for (const Fault& fault : evidence.history.faults) check_stop(evidence, fault, verdict);
   for (QueueId queue = 0; queue < evidence.history.queues.size(); ++queue)
     check_restore(evidence, queue, verdict);
-  PurgeAccounts purges(evidence);
-  for (MessageId id = 0; id < evidence.history.messages.size(); ++id) {
-    const Message& message = evidence.history.messages[id];
-    // Of the queues among which an exchange chooses, only the first may be purged.
-    const auto require_in_one_of = [&](const std::vector<QueueId>& queues) {
-      for (const QueueId queue : queues)
-        if (is_finished(evidence, queue, id)) return;
-      for (const QueueId queue : queues)
-        if (const Reason reason = reason_for_loss(evidence, queue, id)) {
-          ++verdict.reasons[std::string("lost: ") + reason];
-          return;
-        }
-      purges.charge(queues.front(), id, verdict);
-    };
-    if (message.goes_to_one_queue)
-      require_in_one_of(message.queues);
-    else
-      for (const QueueId queue : message.queues) require_in_one_of({queue});
-  }
 }
 
 }  // namespace warren::simulation::combined

@@ -38,7 +38,7 @@ void check_taken_message(const Evidence& evidence, const Removal& removal, Queue
                          Verdict& verdict) {
   const History& history = evidence.history;
   Micros gone_at = removal.succeeded_at;
-  if (removal.is_atomic && removal.copy)
+  if ((removal.is_atomic || history.is_operated) && removal.copy)
     gone_at = std::min(gone_at, first_seen_at(history, *removal.copy));
   if (copies_sent(evidence, queue, removal.message) != 1 ||
       !has_only_sent_copies(evidence, queue, history.messages[removal.message]))

@@ -60,12 +60,7 @@ void AmqpClient::leave_at_once() {
 }
 
 void AmqpClient::flush() {
-  std::string bytes;
-  OutputBuffer& output = amqp_->output();
-  for (std::string_view piece; !output.empty(); output.consume(piece.size())) {
-    output.gather({&piece, 1});
-    bytes += piece;
-  }
+  std::string bytes = take_output(amqp_->output());
   if (machine() != nullptr) record_methods(bytes, history_.amqp_methods);
   send(std::move(bytes));
 }

@@ -76,6 +76,8 @@ class ApiUser {
   const std::string& name() const { return name_; }
   /// Whether the client has done its part of the finish.
   virtual bool is_done() const { return !line_.is_busy(); }
+  /// Makes the client send its next request now, if a fault should interrupt that.
+  virtual void hurry() {}
 
  protected:
   /// Called about ten times a second after the setup, unless the client rests or has a request.

@@ -11,15 +11,17 @@ namespace warren::simulation::combined {
 
 struct Binding {
   std::string routing_key, arguments{};
-  bool is_for_fallback{false};
+  std::string exchange{};  ///< empty for that of the flow
 };
 
 inline std::vector<Binding> bindings_of(const Flow& flow, const QueuePlan& queue) {
-  if (flow.exchange.empty() || queue.keys.empty()) return {};
-  if (flow.prefers_local_queues()) return {{""}, {"", "", true}};
+  std::vector<Binding> bindings;
+  for (const int key : queue.letter_keys)
+    bindings.push_back({flow.routing_key(key), "", flow.letter_exchange});
+  if (flow.exchange.empty() || queue.keys.empty()) return bindings;
+  if (flow.prefers_local_queues()) return {{""}, {"", "", flow.name + "-fallback"}};
   if (flow.chooses_one_queue()) return {{"1"}};
   if (flow.exchange_type == "topic" && &queue == &flow.queues.front()) return {{flow.name + ".*"}};
-  std::vector<Binding> bindings;
   for (const int key : queue.keys) {
     FieldTable arguments;
     if (flow.exchange_type == "headers") arguments.set("key", FieldValue(flow.routing_key(key)));

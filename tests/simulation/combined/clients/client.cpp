@@ -20,6 +20,15 @@ Delivery::Answer draw_answer(const Scene& scene, const Queue& queue,
   return !queue.dead_letter_queue || prng.chance(1, 3) ? requeued : rejected;
 }
 
+std::string take_output(OutputBuffer& output) {
+  std::string bytes;
+  for (std::string_view piece; !output.empty(); output.consume(piece.size())) {
+    output.gather({&piece, 1});
+    bytes += piece;
+  }
+  return bytes;
+}
+
 std::string body_of(MessageId message, bool is_huge) {
   constexpr std::size_t kHugeBodyBytes = 1'700'000;
   const char letter = static_cast<char>('a' + message % 26);

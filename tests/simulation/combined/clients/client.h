@@ -2,6 +2,7 @@
 // The part of a client that does not depend on its protocol or role. It connects to a random node,
 // records the connection, and goes on through another node when it loses patience.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -26,6 +27,10 @@ struct Scene {
   History& history;
   const Plan& plan;
   Phase phase{Phase::setup};
+  /// An operation may begin. The traffic lasts a little longer, so that the last ones end in it.
+  bool is_operable{false};
+  /// Makes the clients act now, so that an operation meets their work.
+  std::function<void()> hurry_clients{};
 };
 
 class Client {
@@ -89,6 +94,8 @@ void hurry_all(const std::vector<std::unique_ptr<Client>>& clients);
 /// In the traffic, a worker returns or rejects one of `jobs_per_failure` jobs.
 Delivery::Answer draw_answer(const Scene& scene, const Queue& queue,
                              std::uint64_t jobs_per_failure);
+/// Empties the buffer.
+std::string take_output(OutputBuffer& output);
 /// The body of a message follows from its number.
 std::string body_of(MessageId message, bool is_huge = false);
 /// The properties that all publishers set. The header `key` has the message's key.

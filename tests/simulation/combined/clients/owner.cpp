@@ -27,6 +27,14 @@ class Owner final : public AmqpClient {
     return scene_.phase == Phase::traffic ? !plan_.requests.empty() : !is_done();
   }
   void on_open() override { steps_.clear(); }
+  void on_error(const std::string& why) override {
+    if (steps_.empty() || !history_.requests[request_].if_empty ||
+        !why.starts_with("PRECONDITION_FAILED"))
+      return;
+    history_.requests[request_].is_refused = true;
+    owed_.reset();
+    pause();
+  }
   void on_fault() override {
     next_at_ = 0;
     work_and_flush();
@@ -53,19 +61,21 @@ class Owner final : public AmqpClient {
     request_ = history_.requests.size();
     history_.requests.push_back({kind, plan_.id, connection_id_, world_.now()});
     world_.trace("{} sends {}", name(), name_of(kind));
+    const bool if_empty = kind == Kind::delete_queue && plan_.is_deleted_if_empty;
+    history_.requests.back().if_empty = if_empty;
     if (kind == Kind::purge)
       pause();
     else
-      owed_ = kind;
+      owed_ = if_empty ? Kind::declare : kind;
+    if (scene_.plan.is_operated && kind != Kind::declare) scene_.hurry_clients();
     const bool removes_messages = kind == Kind::purge || kind == Kind::delete_queue;
     if (removes_messages && plan_.has_owner_with_http && world_.prng.chance(1, 2))
       if (const Machine* machine = line_.choose_node()) return ask_by_http(*machine, kind);
     switch (kind) {
       case Kind::declare: add_declarations(); break;
       case Kind::purge: add_purge(); break;
-      case Kind::delete_queue:
-        add_call<amqp::QueueDeleteOk>(amqp::QueueDelete{0, queue_.name});
-        break;
+      case Kind::delete_queue: add_deletion(if_empty); break;
+      case Kind::delete_exchange: throw Violation{"simulator", "only workers delete exchanges"};
       case Kind::unbind: add_binding<amqp::QueueUnbind, amqp::QueueUnbindOk>(bindings_.front());
     }
     steps_.emplace_back([this, kind, phase = scene_.phase] { complete(kind, phase); });
@@ -92,7 +102,7 @@ class Owner final : public AmqpClient {
       const auto done = [this, kind, call, held](const Result<std::uint64_t>& removed) {
         if (!call->answer()) return;
         if (!removed) return pause();
-        history_.requests[request_].purged = *removed;
+        history_.requests[request_].count = *removed;
         complete(kind, scene_.phase);
       };
       kind == Kind::purge ? held->topology.purge(queue_.name, done)
@@ -102,7 +112,8 @@ class Owner final : public AmqpClient {
 
   void pause() {
     const bool expires = queue_.lifetime == Queue::Lifetime::expiring;
-    const Micros longest = expires ? kQueueExpiry * 3 / 2 : 25 * kSecond;
+    const Micros usual = (scene_.plan.is_operated ? 10 : 25) * kSecond;
+    const Micros longest = expires ? kQueueExpiry * 3 / 2 : usual;
     next_at_ = world_.now() + world_.prng.between(0, owed_ ? kSecond : longest);
   }
 
@@ -119,8 +130,16 @@ class Owner final : public AmqpClient {
     steps_.emplace_back([this] {
       amqp_->call<amqp::QueuePurgeOk>(amqp::QueuePurge{0, queue_.name}, [this](const auto& ok) {
         world_.trace("{} has purged {} messages", name(), ok.message_count);
-        history_.requests[request_].purged = ok.message_count;
+        history_.requests[request_].count = ok.message_count;
       });
+    });
+  }
+
+  void add_deletion(bool if_empty) {
+    steps_.emplace_back([this, if_empty] {
+      amqp_->call<amqp::QueueDeleteOk>(
+          amqp::QueueDelete{0, queue_.name, false, if_empty},
+          [this](const auto& ok) { history_.requests[request_].count = ok.message_count; });
     });
   }
 
@@ -128,7 +147,7 @@ class Owner final : public AmqpClient {
   void add_binding(const Binding& binding) {
     Method method;
     method.queue = queue_.name;
-    method.exchange = binding.is_for_fallback ? fallback_exchange_ : flow_.exchange;
+    method.exchange = binding.exchange.empty() ? flow_.exchange : binding.exchange;
     method.routing_key = binding.routing_key;
     add_call<Ok>(method, binding.arguments);
   }
@@ -163,7 +182,9 @@ class Owner final : public AmqpClient {
 
   void add_declarations() {
     if (flow_.exchange == flow_.name) add_exchanges();
+    if (!plan_.letter_keys.empty()) add_exchange(flow_.letter_exchange, "direct", {});
     amqp::QueueDeclare declare;
+    declare.auto_delete = queue_.lifetime == Queue::Lifetime::auto_delete;
     declare.queue = queue_.name;
     declare.passive = plan_.ends_former_arguments && scene_.phase != Phase::setup;
     declare.durable = queue_.type != Queue::Type::non_durable;

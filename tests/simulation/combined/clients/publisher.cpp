@@ -52,7 +52,14 @@ class Publisher final : public AmqpClient {
     amqp_->call<amqp::TxRollbackOk>(amqp::TxRollback{}, [](const auto&) {});
   }
 
+  void bind_without_waiting(MessageId id) {
+    const std::string key = std::to_string(id);
+    amqp_->send(amqp::QueueBind{
+        0, history_.queues[flow_.queues.front().id].name, "amq.direct", key, true, {}});
+  }
+
   void publish(MessageId id) {
+    if (plan_.binds_without_waiting && world_.prng.chance(1, 8)) bind_without_waiting(id);
     amqp_->publish({0, flow_.entry_exchange(), outbox_.routing_key_of(id), false, false},
                    amqp::encode_properties(outbox_.properties_of(id)),
                    body_of(id, history_.messages[id].is_huge), {});

@@ -45,8 +45,27 @@ class Worker final : public AmqpClient {
     polled_at_ = kNever;
     has_found_nothing_ = false;
     committer_.on_new_connection();
+    if (queue_.lifetime == Queue::Lifetime::auto_delete) return declare_queue();
     if (!plan_.uses_transactions) return ask_for_jobs();
     amqp_->call<amqp::TxSelectOk>(amqp::TxSelect{}, [this](const auto&) { ask_for_jobs(); });
+  }
+
+  void declare_queue() {
+    amqp::QueueDeclare declare;
+    declare.queue = queue_.name;
+    declare.durable = declare.auto_delete = true;
+    amqp_->call<amqp::QueueDeclareOk>(declare, [this](const auto&) { ask_for_jobs(); });
+  }
+
+  void delete_letter_exchange() {
+    const std::size_t request = history_.requests.size();
+    history_.requests.push_back({Request::Kind::delete_exchange,
+                                 queue_.dead_letter_queue.value_or(queue_id_), connection_id_,
+                                 world_.now()});
+    world_.trace("{} deletes the dead letter exchange", name());
+    amqp_->call<amqp::ExchangeDeleteOk>(
+        amqp::ExchangeDelete{0, scene_.plan.flow_of(queue_id_).letter_exchange},
+        [this, request](const auto&) { history_.requests[request].succeeded_at = world_.now(); });
   }
 
   void ask_for_jobs() {
@@ -113,6 +132,8 @@ class Worker final : public AmqpClient {
       answer(leaves ? jobs_.size() : 1);
       if (leaves) return leave_at_once();
       is_hurried_ = false;
+      if (plan_.deletes_letter_exchange && scene_.is_operable && world_.prng.chance(1, 20))
+        return delete_letter_exchange();
     }
     if (plan_.polls) poll();
   }
@@ -141,7 +162,8 @@ class Worker final : public AmqpClient {
   void answer(std::size_t count) {
     using enum Delivery::Answer;
     const std::uint64_t tag = jobs_[count - 1].tag;
-    const Delivery::Answer outcome = draw_answer(scene_, queue_, is_hurried_ ? 2 : 8);
+    const Delivery::Answer outcome =
+        draw_answer(scene_, queue_, is_hurried_ ? 2 : plan_.jobs_per_failure);
     if (outcome == acknowledged)
       amqp_->send(amqp::BasicAck{tag, count > 1});
     else if (count > 1 || world_.prng.chance(1, 2))

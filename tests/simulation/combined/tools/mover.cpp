@@ -112,7 +112,8 @@ class MessageMover final : public ApiUser {
       const Queue& target = history_.queues[other];
       if (other == id_ || target.lifetime != Queue::Lifetime::permanent ||
           target.type == Queue::Type::mqtt_session || scene.plan.plan_of(other).keys.empty() ||
-          !scene.plan.flow_of(other).result_queues.empty())
+          !scene.plan.flow_of(other).result_queues.empty() ||
+          (scene.plan.is_operated && &scene.plan.flow_of(other) != &scene.plan.flow_of(id_)))
         continue;
       targets_.push_back(other);
       if (target.dead_letter_queue == id_) origin_ = other;
@@ -120,6 +121,10 @@ class MessageMover final : public ApiUser {
   }
 
  private:
+  void hurry() override {
+    if (scene_.plan.is_operated && !line_.is_busy()) work();
+  }
+
   void work() override {
     rest(3 * kSecond);
     const auto serves = [this](broker::Broker& broker) {
@@ -160,8 +165,9 @@ class MessageMover final : public ApiUser {
     }
     const MessageId copy = history_.messages.size();
     constexpr int kFirstKeyOfCopies = 100'000'000;
-    history_.messages.push_back(
-        {{*target}, {{call.connection, world_.now()}}, kFirstKeyOfCopies + static_cast<int>(copy)});
+    // In an operated run, a dead letter is routed by its key, and the order is not checked.
+    const int key = scene_.plan.is_operated ? 0 : kFirstKeyOfCopies + static_cast<int>(copy);
+    history_.messages.push_back({{*target}, {{call.connection, world_.now()}}, key});
     world_.trace("{} sends m{} to {}", name(), copy, history_.queues[*target].name);
     transfer.send(*endpoint, copy, make_record(copy, call.app.wall_ms()), sends_back);
     return false;

@@ -15,6 +15,15 @@ std::unique_ptr<ApiUser> make_mover(Scene& scene, QueueId queue);
 std::unique_ptr<ApiUser> make_delay_operator(Scene& scene, const Flow& flow);
 /// Asks for the listings and figures of random queues, and exports the definitions.
 std::unique_ptr<ApiUser> make_observer(Scene& scene);
+/// Takes the queue out of service now and then. It then retries it, or saves, deletes and restores
+/// it.
+std::unique_ptr<ApiUser> make_rescuer(Scene& scene, QueueId queue);
+/// Backs up all queues of the flow together, again and again.
+std::unique_ptr<ApiUser> make_flow_backup(Scene& scene, const Flow& flow);
+/// Runs the shovels of the catalogue while the node leads the metadata.
+std::unique_ptr<whole_nodes::AppService> make_shovel_service(whole_nodes::App& app);
+/// Defines a shovel within the cluster.
+metadata::Command shovel_command(const Queue& source, const Queue& target, int prefetch);
 
 /// The node's endpoint of the queue if the node serves that queue, or null.
 inline std::shared_ptr<broker::ServedQueue> served_queue(broker::Broker& broker,

@@ -1,0 +1,120 @@
+// Small histories of operated runs that break or keep the law.
+#include "tests/simulation/combined/history_fixture.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+class LawTest : public HistoryCheckerTest {
+ protected:
+  LawTest() {
+    history.is_operated = true;
+    history.accounts = {{.queue = 0, .settled = 10}, {.queue = 1, .settled = 10}};
+  }
+
+  /// The queue is declared again a second after the answer.
+  Request& delete_queue(QueueId id, int at) {
+    request(Request::Kind::delete_queue, at, at + 1).queue = id;
+    request(Request::Kind::declare, at + 2, at + 2).queue = id;
+    return history.requests[history.requests.size() - 2];
+  }
+  /// The first message is rejected at 7 s.
+  void reject_to_other_queue() {
+    queue().dead_letter_queue = 1;
+    publish(5);
+    deliver(0, 6, Answer::rejected);
+  }
+};
+
+TEST_F(LawTest, ADeletionExplainsOnlyTheMessagesThatTheBrokerHasCounted) {
+  publish(5);
+  publish(6);
+  delete_queue(0, 10).count = 1;
+  EXPECT_EQ(broken(), "deletion-counts-its-messages");
+  history.accounts[0].unacknowledged = {{{0, 10 * kSecond}, 1}};
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(LawTest, AFaultExcusesAWrongCountUnlessTheQueueHadToBeEmpty) {
+  publish(5);
+  Request& deletion = delete_queue(0, 10);
+  set_fault(Fault::Kind::stall, {1}, 9, 12);
+  EXPECT_EQ(broken(), "");
+  deletion.if_empty = true;
+  EXPECT_EQ(broken(), "deletion-counts-its-messages");
+}
+
+TEST_F(LawTest, AShovelledMessageMayEndInEitherQueueIfTheCountsAllowIt) {
+  queue().shovelled_to = 1;
+  publish(5);
+  delete_queue(1, 10).count = 0;
+  EXPECT_EQ(broken(), "deletion-counts-its-messages");
+  request(Request::Kind::purge, 20, 20).count = 1;
+  EXPECT_EQ(broken(), "");
+  // Only the purge can have taken this one, so the first must have been deleted.
+  publish(15);
+  EXPECT_EQ(broken(), "purge-acts-once");
+  history.requests.front().count = 1;
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(LawTest, TheRescueOfAFailedQueueLosesNothingThatWaitedForIt) {
+  reject_to_other_queue();
+  history.outages = {{1, {2 * kSecond, 30 * kSecond}}};
+  Request& deletion = delete_queue(1, 20);
+  EXPECT_EQ(broken(), "");
+  deletion.is_rescue = true;
+  EXPECT_EQ(broken(), "deletion-counts-its-messages");
+}
+
+TEST_F(LawTest, OnlyAnotherChannelMayOvertakeARejectionWithTheDeletionOfItsExchange) {
+  reject_to_other_queue();
+  Request& deletion = request(Request::Kind::delete_exchange, 7, 8);
+  deletion.queue = 1;
+  EXPECT_EQ(broken(), "");
+  deletion.connection = 1;
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+}
+
+TEST_F(LawTest, AStreamGetsADeadLetterOnceThroughAFault) {
+  reject_to_other_queue();
+  history.queues[1].type = Queue::Type::stream;
+  history.accounts[0].dead_lettered = 1;
+  set_fault(Fault::Kind::crash, {0}, 7, 9);
+  deliver(0, 8).queue = 1;
+  EXPECT_EQ(broken(), "");
+  deliver(0, 10).queue = 1;
+  EXPECT_EQ(broken(), "transfer-is-stored-once");
+}
+
+TEST_F(LawTest, TheCountersShowEachAcknowledgementAndNoUnaskedDeparture) {
+  publish(5);
+  deliver(0, 6);
+  EXPECT_EQ(broken(), "");
+  history.accounts[0].purged = 1;
+  EXPECT_EQ(broken(), "counters-agree");
+  history.accounts[0] = {};
+  EXPECT_EQ(broken(), "counters-agree");
+}
+
+TEST_F(LawTest, AnAutoDeleteQueueOutlastsTheCancellationThatAnOutageBrings) {
+  queue().lifetime = Queue::Lifetime::auto_delete;
+  subscribe(1, 5);
+  close(1, 20);
+  history.endings = {{0, 25 * kSecond}};
+  EXPECT_EQ(broken(), "");
+  history.outages = {{0, {20 * kSecond, 25 * kSecond}}};
+  EXPECT_EQ(broken(), "ending-has-a-reason");
+}
+
+TEST_F(LawTest, ABackupOfAFlowHasAMessageInOneOfItsQueues) {
+  queue().shovelled_to = 1;
+  publish(5);
+  deliver(0, 20).queue = 1;
+  history.flow_backups = {{{0, 1}, {10 * kSecond, 12 * kSecond}}};
+  EXPECT_EQ(broken(), "backup-is-whole");
+  history.flow_backups[0].messages = {0};
+  EXPECT_EQ(broken(), "");
+}
+
+}  // namespace
+}  // namespace warren::simulation::combined

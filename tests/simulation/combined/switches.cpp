@@ -1,0 +1,119 @@
+#include "tests/simulation/combined/switches.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <iterator>
+#include <sstream>
+
+#include "tests/simulation/world/world.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+constexpr const char* kOwedIsUncounted = "A deletion does not count what is owed to its queue.";
+constexpr const char* kDebtsEnd = "A queue that ends gives up what it owes.";
+constexpr const char* kNoSuccessor = "What waits for a failed queue misses its successor.";
+constexpr const char* kNoReceipts = "A stream stores a transfer again after a failover.";
+constexpr const char* kNoTransfer = "A failover doubles a moved message.";
+
+constexpr auto kSwitchTable = std::to_array<Switch>({
+    {Way::publish, Act::purge},
+    {Way::publish, Act::delete_target},
+    {Way::publish, Act::delete_empty_target},
+    {Way::publish, Act::fail},
+    {Way::publish, Act::back_up},
+    {Way::publish, Act::rescue_target},
+    {Way::publish, Act::fail_auto_delete, "The retry of an auto-delete queue deletes it."},
+    {Way::publish, Act::waiting_bind, "Publishes behind a waiting request end with their client."},
+    {Way::rejection, Act::purge},
+    {Way::rejection, Act::delete_source, kDebtsEnd},
+    {Way::rejection, Act::delete_target, kOwedIsUncounted},
+    {Way::rejection, Act::delete_empty_target, kOwedIsUncounted},
+    {Way::rejection, Act::delete_exchange, "The deletion of an exchange overtakes a dead letter."},
+    {Way::rejection, Act::fail},
+    {Way::rejection, Act::back_up},
+    {Way::rejection, Act::rescue_source, kDebtsEnd},
+    {Way::rejection, Act::rescue_target, kNoSuccessor},
+    {Way::rejection, Act::send_back},
+    {Way::rejection, Act::stream_target, kNoReceipts},
+    {Way::expiry, Act::purge},
+    {Way::expiry, Act::delete_source, kDebtsEnd},
+    {Way::expiry, Act::delete_empty_target, kOwedIsUncounted},
+    {Way::expiry, Act::fail},
+    {Way::expiry, Act::back_up},
+    {Way::expiry, Act::rescue_target, kNoSuccessor},
+    {Way::expiry, Act::expire_source, kDebtsEnd},
+    {Way::expiry, Act::second_target, "A target forgets some of the transfers that it has."},
+    {Way::expiry, Act::stream_target, kNoReceipts},
+    {Way::delay, Act::purge},
+    {Way::delay, Act::delete_empty_target, kOwedIsUncounted},
+    {Way::delay, Act::fail},
+    {Way::delay, Act::rescue_target, kNoSuccessor},
+    {Way::delay, Act::stream_target, kNoReceipts},
+    {Way::commit, Act::purge},
+    {Way::commit, Act::delete_source, kDebtsEnd},
+    {Way::commit, Act::delete_target, kDebtsEnd},
+    {Way::commit, Act::fail},
+    {Way::commit, Act::back_up, "A backup may read the results before their jobs."},
+    {Way::commit, Act::rescue_target, kNoSuccessor},
+    {Way::shovel, Act::none},
+    {Way::shovel, Act::purge},
+    {Way::shovel, Act::delete_empty_target, kOwedIsUncounted},
+    {Way::shovel, Act::fail},
+    {Way::shovel, Act::back_up},
+    {Way::shovel, Act::rescue_target, kNoSuccessor},
+    {Way::shovel, Act::refuse, kOwedIsUncounted},
+    {Way::shovel, Act::stream_source, "A shovel stores no offset."},
+    {Way::shovel, Act::stream_target, kNoReceipts},
+    {Way::move, Act::none, kNoTransfer},
+    {Way::move, Act::fail, kNoTransfer},
+});
+
+}  // namespace
+
+std::string Switch::name() const {
+  constexpr std::array kWays{"publish", "rejection", "expiry", "delay", "commit", "shovel", "move"};
+  constexpr std::array kActs{"none",
+                             "purge",
+                             "delete_source",
+                             "delete_target",
+                             "delete_empty_target",
+                             "delete_exchange",
+                             "fail",
+                             "back_up",
+                             "rescue_source",
+                             "rescue_target",
+                             "fail_auto_delete",
+                             "expire_source",
+                             "refuse",
+                             "second_target",
+                             "send_back",
+                             "stream_source",
+                             "stream_target",
+                             "waiting_bind"};
+  return fmt::format("{}/{}", kWays.at(static_cast<std::size_t>(way)),
+                     kActs.at(static_cast<std::size_t>(act)));
+}
+
+std::span<const Switch> all_switches() { return kSwitchTable; }
+
+std::vector<Switch> chosen_switches() {
+  std::vector<Switch> chosen;
+  const auto add = [&chosen](const auto& is_wanted) {
+    const std::size_t before = chosen.size();
+    std::ranges::copy_if(kSwitchTable, std::back_inserter(chosen), is_wanted);
+    return chosen.size() != before;
+  };
+  const char* const wanted = std::getenv("WARREN_DRAW");
+  std::istringstream words(wanted != nullptr ? wanted : "");
+  for (std::string word; std::getline(words, word, ',');)
+    if (!add([&word](const Switch& row) {
+          return word == "all" || row.name() == word || row.name().starts_with(word + "/");
+        }))
+      throw Violation{"simulator", "WARREN_DRAW names no switch with " + word};
+  if (chosen.empty()) add([](const Switch& row) { return row.is_off_for == nullptr; });
+  return chosen;
+}
+
+}  // namespace warren::simulation::combined

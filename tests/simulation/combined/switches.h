@@ -1,0 +1,53 @@
+#pragma once
+// The table of the kinds of operation that a seed can draw, and their switches.
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace warren::simulation::combined {
+
+/// The way by which messages reach the target of a flow.
+enum class Way : std::uint8_t { publish, rejection, expiry, delay, commit, shovel, move };
+
+/// The operator's work on a flow, or a trait of the flow.
+enum class Act : std::uint8_t {
+  // A flow may have two of these.
+  none,
+  purge,
+  delete_source,
+  delete_target,
+  delete_empty_target,
+  delete_exchange,
+  fail,
+  back_up,
+  // A flow has each of these alone.
+  rescue_source,
+  rescue_target,
+  fail_auto_delete,
+  expire_source,
+  refuse,
+  second_target,
+  send_back,
+  stream_source,
+  stream_target,
+  waiting_bind,
+};
+
+struct Switch {
+  Way way;
+  Act act;
+  /// The fault of the product that keeps it from being drawn by default, or null.
+  const char* is_off_for{nullptr};
+
+  std::string name() const;
+  bool can_combine() const { return act <= Act::back_up; }
+};
+
+std::span<const Switch> all_switches();
+/// The switches that are on by default. WARREN_DRAW replaces them with a list of names or prefixes
+/// with commas, or with `all`. Throws a Violation for a word that matches nothing.
+std::vector<Switch> chosen_switches();
+
+}  // namespace warren::simulation::combined
