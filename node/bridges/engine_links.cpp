@@ -27,6 +27,8 @@ class EngineLinks::Port final : public LinkUser {
   bool reads() const override { return links_.engine_->reads(end_); }
   const char* cause() const override { return links_.cause_; }
   const char* noun() const override { return links_.noun_; }
+  bool repeats_refused() const override { return end_ == shovel::End::destination; }
+  void on_partial_refusals(std::uint64_t count) override { links_.partial_refusals_ += count; }
 
   std::shared_ptr<ShovelLink> link;
 

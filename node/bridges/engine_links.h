@@ -28,6 +28,8 @@ class EngineLinks {
   void flush();
   /// As ShovelLink::transaction().
   broker::TransactionCommit* transaction(shovel::End end) const;
+  /// The refusals of which the engine has not heard; see LinkUser::repeats_refused().
+  std::uint64_t partial_refusals() const { return partial_refusals_; }
   /// Gives a tick to both connections and to the engine.
   void tick(shovel::Engine& engine);
 
@@ -38,6 +40,7 @@ class EngineLinks {
   const char* const cause_;
   const char* const noun_;
   shovel::Engine* engine_{nullptr};
+  std::uint64_t partial_refusals_{0};
   std::array<std::unique_ptr<Port>, 2> ports_;
 };
 

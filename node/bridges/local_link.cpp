@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kStep = 32 << 10;  // bytes each way in one step
 constexpr std::size_t kLocalPieces = 64;
+constexpr std::size_t kRefusedCopyBytesMax = 16 << 20;  // Beyond it, the session gets no input.
 
 /// As in RabbitMQ, a shovel may read and write in its whole vhost. A URI with a user name gives it
 /// that user's rights instead.
@@ -83,6 +84,11 @@ void LocalLink::step() {
 
 bool LocalLink::to_session() {
   broker::Protocol& connection = *session_;
+  if (user_->repeats_refused()) {
+    const auto [bytes, refusals] = connection.keep_refused_copies(1);
+    user_->on_partial_refusals(refusals);
+    if (bytes >= kRefusedCopyBytesMax) return false;
+  }
   if (connection.paused() || session_->output().size() > connection.output_max()) return false;
   amqp::Output* output = user_->output();
   if (output == nullptr) return false;

@@ -1,6 +1,7 @@
 #pragma once
 // The transport between a shovel and a broker, either within this node or through a socket.
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -32,6 +33,10 @@ class LinkUser {
   virtual const char* cause() const = 0;
   /// The user's name in the log.
   virtual const char* noun() const = 0;
+  /// Whether the user repeats each message for which it gets a nack. A session of this node then
+  /// repeats a message itself if only some of its queues have refused it, and reports the refusals.
+  virtual bool repeats_refused() const { return false; }
+  virtual void on_partial_refusals(std::uint64_t /*count*/) {}
 };
 
 /// Owner: the loop's thread. Only tick() may call the user synchronously.

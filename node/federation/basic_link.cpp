@@ -113,6 +113,7 @@ void BasicLink::tick() {
     }
   }
   settle();
+  if (phase_ == Phase::running && !holds_acknowledgements_) acknowledge_each();
 }
 
 bool BasicLink::reads(End end) const {
@@ -215,6 +216,7 @@ void BasicLink::hold_acknowledgements(bool holds) {
 }
 
 void BasicLink::acknowledge_confirmed() {
+  if (unsettled_.has_overtaken()) acknowledge_each();
   if (const auto tag = unsettled_.take_accepted(std::numeric_limits<std::size_t>::max()))
     client(End::upstream).acknowledge(*tag);
   for (const std::uint64_t tag : std::exchange(accepted_tags_, {}))

@@ -196,4 +196,9 @@ std::size_t Engine::requeue_refused() {
   return tags.size();
 }
 
+void Engine::acknowledge_each() {
+  for (const std::uint64_t tag : unsettled_.take_each_accepted())
+    client(End::source).send(amqp::BasicAck{tag, false});
+}
+
 }  // namespace warren::shovel

@@ -117,6 +117,9 @@ class Engine {
   void begin_consuming(Consumer consumer, std::function<void(std::string_view)> done);
   /// Returns the messages that the destination has refused to the source, and counts them.
   std::size_t requeue_refused();
+  /// Acknowledges the confirmed messages one by one, so that an unconfirmed one does not use up the
+  /// prefetch. Requires: the source speaks AMQP 0-9-1.
+  void acknowledge_each();
   void close_ends();
 
   Phase phase_{Phase::idle};

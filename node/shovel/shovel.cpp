@@ -71,6 +71,10 @@ void Shovel::tick() {
   if (phase_ != Phase::running) return;
   return_refused();
   settle();
+  // A session of this node delays the confirm of a message that one of several queues refuses.
+  if (phase_ == Phase::running && !left_ && !batches_ && !speaks_amqp10(End::source) &&
+      uri_of(End::destination).is_here() && !definition_.destination.queue)
+    acknowledge_each();
   look_for_end();
 }
 

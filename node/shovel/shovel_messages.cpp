@@ -116,6 +116,7 @@ void Shovel::settle() {
     acknowledge(std::numeric_limits<std::size_t>::max());
     return fail(End::destination, to->too_large());
   }
+  if (unsettled_.has_overtaken()) acknowledge_each();
   if (!left_) return acknowledge(std::numeric_limits<std::size_t>::max());
   if (*left_ <= unsettled_.accepted()) return finish();
   if (source_awaits_acks_ || speaks_amqp10(End::source)) return acknowledge(*left_);

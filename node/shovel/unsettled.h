@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -21,8 +22,13 @@ class Unsettled {
   /// Returns the tags of refused deliveries that must be requeued. Each tag is returned once.
   std::vector<std::uint64_t> take_refused();
   /// Removes up to `most` confirmed deliveries from the front. Returns the last of their tags, up
-  /// to which the source may be acknowledged.
+  /// to which the source may be acknowledged. There is none while has_overtaken().
   std::optional<std::uint64_t> take_accepted(std::size_t most);
+  /// Removes all confirmed deliveries, also those behind an unconfirmed one. Returns their tags,
+  /// each of which must be acknowledged by itself.
+  std::vector<std::uint64_t> take_each_accepted();
+  /// Whether take_each_accepted() has passed a delivery that is still here.
+  bool has_overtaken() const { return !overtaken_.empty(); }
 
   std::size_t sent() const { return sent_; }          ///< without an answer
   std::size_t accepted() const { return accepted_; }  ///< not yet taken
@@ -36,6 +42,7 @@ class Unsettled {
   };
   void settle_one(Entry& entry, bool accepted);
 
+  std::map<std::uint64_t, Entry> overtaken_;  ///< by publish number, which is below `first_`
   std::deque<Entry> entries_;
   std::uint64_t first_{1};  ///< the publish number of the first entry
   std::size_t sent_{0}, accepted_{0}, refused_{0};

@@ -3,7 +3,7 @@
 import resource
 import urllib.request
 
-from harness import bodies, case, eq, has, until
+from harness import bodies, case, eq, has, until, until_count
 from node import free_port
 from test_federation import OURS, Site, depth
 
@@ -84,6 +84,33 @@ def test_a_full_downstream_does_not_use_up_the_delivery_limit(env):
     down.subscribe("b")
     down.ch.delete("full")
     eq(until(lambda: down.ch.get("q"), "the message").body, b"waits")
+
+
+@case(**OURS, table={"classic": {"x-overflow": "reject-publish"},
+                     "quorum": {"x-overflow": "reject-publish", "x-queue-type": "quorum"},
+                     "dead_letters": {"x-overflow": "reject-publish-dlx", "x-dead-letter-exchange": "",
+                                      "x-dead-letter-routing-key": "dead"}})
+def test_a_full_queue_gives_the_other_queues_no_duplicates_and_does_not_stop_them(env, arguments):
+    up, down = Site(env), Site(env)
+    down.ch.exchange("fed", "topic", durable=True)
+    down.ch.declare("full", {"x-max-length": 2, **arguments}, durable=True)
+    for queue in ("all", "dead"):
+        down.ch.declare(queue, durable=True)
+    down.ch.bind("full", "fed", "both")
+    down.ch.bind("all", "fed", "#")
+    down.upstream("u", up.uri, prefetch_count=10)
+    down.federate()
+    up.wait_bound("both", "#")
+    up.publish("both", *range(6))
+    up.publish("other", *range(6, 40))
+    until_count(down.ch, "all", 40)
+    refused = down.links()[0]["refused"]
+    until(lambda: down.links()[0]["refused"] >= refused + 2, "two further attempts")
+    down.ch.consume("full", no_ack=True)
+    eq([int(body) for body in bodies(down.ch.deliveries(6))], list(range(6)))
+    until(lambda: down.links()[0]["pending"] == 0, "all messages are confirmed")
+    until_count(down.ch, "all", 40)
+    until_count(down.ch, "dead", 4 if "x-dead-letter-exchange" in arguments else 0)
 
 
 @case(**OURS)

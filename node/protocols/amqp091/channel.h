@@ -41,10 +41,14 @@ class Channel final : public amqp::ChannelHandler {
     return publisher_.body_window(in_frame);
   }
   void resume_consumers() { deliveries_.subscriptions().resume_consumers(); }
-  void check_timeouts(Millis now) { deliveries_.check_timeouts(now); }
+  void check_timeouts(Millis now) {
+    confirms().tick();
+    deliveries_.check_timeouts(now);
+  }
   void recheck_permissions() { deliveries_.subscriptions().recheck_permissions(); }
 
   TransactionCommit& commit() { return publisher_.transaction().commit(); }
+  ChannelConfirms& confirms() { return publisher_.confirms(); }
   ChannelInfo info() const;
 
  private:

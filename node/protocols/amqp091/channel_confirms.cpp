@@ -8,14 +8,20 @@ namespace warren::broker {
 
 void ChannelConfirms::settled(PublishBatch& batch) {
   if (batch.first_seq == 0) return;
+  if (copies_ && !batch.rejected.empty()) copies_->take(batch);
   confirms_.note_settled(batch);
   channel_.want_flush();
+}
+
+RefusedCopies& ChannelConfirms::refused_copies() {
+  if (!copies_) copies_ = std::make_unique<RefusedCopies>(channel_);
+  return *copies_;
 }
 
 void ChannelConfirms::flush() {
   auto& out = channel_.session().connection().output();
   // The settled batches at the front are confirmed with one multiple ack, up to the first
-  // rejection.
+  // rejection. Such an ack would include the messages that are kept.
   std::uint64_t last = 0;
   std::uint64_t first = 0;
   const auto send_run = [&] {
@@ -23,7 +29,8 @@ void ChannelConfirms::flush() {
     out.method(channel_.number(), amqp::BasicAck{last, last != first});
     last = first = 0;
   };
-  while (const PublishBatch* oldest = confirms_.oldest_settled()) {
+  const bool has_kept = keeps_copies();
+  while (const PublishBatch* oldest = has_kept ? nullptr : confirms_.oldest_settled()) {
     const PublishBatch& batch = *oldest;
     confirms_.count(batch, 0, batch.count);
     auto refused = batch.rejected.begin();
@@ -47,16 +54,22 @@ void ChannelConfirms::flush() {
   }
   send_run();
   // Batches behind a waiting batch get single acks.
-  confirms_.answer_settled([&](const PublishBatch& batch) {
-    confirms_.count(batch, 0, batch.count);
-    for (std::uint32_t i = 0; i < batch.count; ++i) {
-      const std::uint64_t seq = batch.first_seq + i;
-      if (std::binary_search(batch.rejected.begin(), batch.rejected.end(), i))
-        out.method(channel_.number(), amqp::BasicNack{seq, false, false});
-      else
-        out.method(channel_.number(), amqp::BasicAck{seq, false});
-    }
-  });
+  confirms_.answer_settled([this](const PublishBatch& batch) { answer_each(batch); });
+  if (has_kept)
+    for (const std::uint64_t seq : copies_->advance())
+      out.method(channel_.number(), amqp::BasicAck{seq, false});
+}
+
+void ChannelConfirms::answer_each(const PublishBatch& batch) {
+  auto& out = channel_.session().connection().output();
+  confirms_.count(batch, 0, batch.count);
+  for (std::uint32_t i = 0; i < batch.count; ++i) {
+    const std::uint64_t seq = batch.first_seq + i;
+    if (std::binary_search(batch.rejected.begin(), batch.rejected.end(), i))
+      out.method(channel_.number(), amqp::BasicNack{seq, false, false});
+    else if (!copies_ || !copies_->keeps(seq))
+      out.method(channel_.number(), amqp::BasicAck{seq, false});
+  }
 }
 
 }  // namespace warren::broker

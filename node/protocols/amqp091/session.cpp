@@ -77,6 +77,13 @@ TransactionCommit* Session::transaction_of(std::uint16_t number) {
   return found != nullptr ? &found->commit() : nullptr;
 }
 
+Protocol::KeptCopies Session::keep_refused_copies(std::uint16_t number) {
+  auto* found = static_cast<Channel*>(connection_.channel(number));
+  if (found == nullptr) return {};
+  RefusedCopies& copies = found->confirms().refused_copies();
+  return {copies.bytes(), copies.take_refusals()};
+}
+
 std::optional<ChannelInfo> Session::channel(std::uint16_t number) const {
   const auto* found = static_cast<const Channel*>(connection_.channel(number));
   return found == nullptr ? std::nullopt : std::optional(found->info());
