@@ -52,6 +52,10 @@ class ClientTable {
   /// An exclusive queue of this node has appeared. It is deleted if its client has gone meanwhile.
   void exclusive_queue_added(const metadata::QueueDef& def);
   void exclusive_queue_deleted(const metadata::QueueDef& def);
+  bool has_exclusive_queues(std::uint64_t client) const {
+    const auto owned = exclusive_.find(client);
+    return owned != exclusive_.end() && !owned->second.empty();
+  }
   /// False: nothing is left to wait for. Otherwise `done` is called once, when the queues are gone
   /// or cannot be deleted now; in that case the deletion is repeated until they are gone.
   bool delete_exclusive_queues(std::uint64_t client, std::function<void()> done);

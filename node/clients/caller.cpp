@@ -47,8 +47,10 @@ void Caller::note_publisher() {
 }
 
 void Caller::note_consumers(std::size_t count) {
-  if (connection_ != nullptr)
+  if (connection_ != nullptr) {
     count_objects(*connection_, kConsumerCost * (static_cast<std::int64_t>(count) - consumers_));
+    connection_->debts.count_consuming_channels(int{count != 0} - int{consumers_ != 0});
+  }
   protocol_.consumers += count;
   protocol_.consumers -= std::exchange(consumers_, static_cast<std::uint32_t>(count));
 }

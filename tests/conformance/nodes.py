@@ -47,6 +47,9 @@ GROUPS = {
         "mqtt.listeners.tcp.1", "stomp.listeners.tcp.1", "web_mqtt.tcp.port", "web_stomp.tcp.port",
         "prometheus.tcp.port")) + "web_stomp.use_http_auth = true\nweb_stomp.ws_opts.max_frame_size = 2000000\n",
         plugins=("rabbitmq_management", "rabbitmq_prometheus", "rabbitmq_web_mqtt", "rabbitmq_web_stomp")),
+    "departed": dict(config=lambda _: "".join(f"{name}.listeners.tcp.1 = {node_mod.free_port()}\n"
+                                              for name in ("mqtt", "stomp")),
+                     plugins=("rabbitmq_management", "rabbitmq_mqtt", "rabbitmq_stomp")),
     "own": None,
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/bound.h"
 #include "node/broker/broker.h"
 #include "node/broker/memory/transaction_room.h"
 
@@ -11,6 +12,19 @@ std::size_t ClientRooms::read_limit() const {
   constexpr std::uint64_t kLeast = 2 << 10;
   const std::uint64_t share = broker_.memory().account(MemoryUse::unread_input).share();
   return std::max(kLeast, share / std::max<std::size_t>(broker_.sessions().size(), 1));
+}
+
+/// Their memory may be what keeps an alarm up, and a client that reconnects leaves one each time.
+std::shared_ptr<const void> ClientRooms::take_place_of_departed(std::uint64_t bytes) {
+  static constexpr Bound<std::uint64_t> kDepartedMax{"sessions that outstay their peers", 512, 1};
+  constexpr std::uint64_t kDepartedBytesMax = 8 << 20;
+  if (departed_ >= kDepartedMax || departed_bytes_ + bytes > kDepartedBytesMax) return nullptr;
+  ++departed_;
+  departed_bytes_ += bytes;
+  return {this, [this, bytes](const void*) {
+            --departed_;
+            departed_bytes_ -= bytes;
+          }};
 }
 
 void ClientRooms::grant() {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 
 #include "node/broker/memory/body_room.h"
 #include "node/broker/memory/delivery_room.h"
@@ -22,6 +23,9 @@ class ClientRooms {
   /// The most that the node reads from a connection at once. A client that must wait keeps that
   /// much in memory, so the size shrinks as the connections grow in number.
   std::size_t read_limit() const;
+  /// Admits a session that keeps this much memory after its peer has left, until the result is
+  /// destroyed. The result is null if such sessions have used up their sockets or their memory.
+  [[nodiscard]] std::shared_ptr<const void> take_place_of_departed(std::uint64_t bytes);
 
   /// Lets waiting clients go on. Call it before the queues deliver.
   void grant();
@@ -38,6 +42,7 @@ class ClientRooms {
   BodyRoom bodies_;
   DeliveryRoom deliveries_;
   WaitingRequests requests_;
+  std::uint64_t departed_{0}, departed_bytes_{0};
 };
 
 }  // namespace warren::broker

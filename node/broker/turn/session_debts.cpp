@@ -28,19 +28,23 @@ constexpr Debts::Kind kInputBehindRequestDebt{
     "bytes of input that waited for a request, a queue or memory", 5'000};
 constexpr Debts::Kind kBlockedInputDebt{
     "bytes of input that an alarm, a held queue, a rate quota or an outage had blocked", 0};
+/// A request has a time limit of its own.
+constexpr Debts::Kind kKeptInputDebt{
+    "bytes of input that waited for an alarm, a quota or an outage", Debts::kEndless};
 
 /// Input that is stuck at this many ticks in a row has waited for 0.5 to 1 s.
 constexpr std::uint8_t kLateInputTicks = 2;
 
 }  // namespace
 
-enum class SessionDebts::Obstacle : std::uint8_t { turn, storage, request, blocked };
+enum class SessionDebts::Obstacle : std::uint8_t { turn, storage, request, blocked, passing };
 
 struct SessionDebts::State {
   Debts debts;
   std::vector<CountInput> drivers;
   std::vector<Done> waiters;
   std::map<std::uint16_t, std::shared_ptr<AwaitedEnds>> ends;  ///< by channel; each has a limit
+  Token place;  ///< among the sessions that outstay their peers
   std::uint32_t work{0};
   bool is_listed{false};  ///< `debts` has its entries
   bool awaits_deletion{false};
@@ -126,24 +130,40 @@ bool SessionDebts::is_running() const {
   return !client_.over() && client_.info().state == ClientState::running;
 }
 
+/// A held queue may stay held for hours, and part of a large body would keep its memory.
 SessionDebts::Obstacle SessionDebts::obstacle() const {
-  if (client_.is_input_void() ||
+  const WaitReason reason = wait_reason_of(client_);
+  if (client_.is_input_void() || reason == WaitReason::held_queue) return Obstacle::blocked;
+  const bool stays = state_->place != nullptr;
+  if (reason == WaitReason::alarm || reason == WaitReason::rate_quota ||
       client_.broker().clients().rooms().requests().has_request_of(client_.id()))
-    return Obstacle::blocked;
-  switch (wait_reason_of(client_)) {
-    case WaitReason::alarm:
-    case WaitReason::held_queue:
-    case WaitReason::rate_quota: return Obstacle::blocked;
-    case WaitReason::turn: return Obstacle::turn;
-    case WaitReason::in_flight:
-    case WaitReason::fair_share: return Obstacle::storage;
-    case WaitReason::none:
-      return has_work() || !client_.releases.empty() ? Obstacle::turn : Obstacle::request;
-    case WaitReason::queue_behind:
-    case WaitReason::node_behind:
-    case WaitReason::body_memory: break;
-  }
-  return Obstacle::request;
+    return stays ? Obstacle::passing : Obstacle::blocked;
+  if (reason == WaitReason::body_memory) return Obstacle::request;
+  if (stays || reason == WaitReason::turn ||
+      (reason == WaitReason::none && (has_work() || !client_.releases.empty())))
+    return Obstacle::turn;
+  return reason == WaitReason::in_flight || reason == WaitReason::fair_share ? Obstacle::storage
+                                                                             : Obstacle::request;
+}
+
+void SessionDebts::count_consuming_channels(int change) {
+  consuming_channels_ = static_cast<std::uint16_t>(consuming_channels_ + change);
+}
+
+/// A consumer may be the single active one, whose queue must shrink before an alarm can end.
+bool SessionDebts::may_outstay_peer() {
+  ClientTable& clients = client_.broker().clients();
+  bool is_needed = !is_running() || client_.hold.waits != 0 || consuming_channels_ != 0 ||
+                   clients.has_exclusive_queues(client_.id());
+  client_.each_channel([&is_needed](const ChannelInfo& channel) {
+    is_needed |= channel.unacked != 0 || channel.acks_uncommitted != 0;
+  });
+  Token& place = state().place;
+  if (is_needed)
+    place.reset();
+  else if (!place)
+    place = clients.rooms().take_place_of_departed(memory_bytes_of(client_));
+  return place != nullptr;
 }
 
 std::uint64_t SessionDebts::input_bytes() const {
@@ -157,6 +177,7 @@ void SessionDebts::end_input(CountInput count, Done done) {
   state().drivers.push_back(std::move(count));
   has_peer_left_ = true;
   abandon_ends();
+  if (input_bytes() != 0) may_outstay_peer();
   is_running() ? when_paid(std::move(done)) : done();
 }
 
@@ -185,6 +206,7 @@ void SessionDebts::list_debts() {
   add_input(kInputBehindStorageDebt, Obstacle::storage);
   add_input(kInputBehindRequestDebt, Obstacle::request);
   add_input(kBlockedInputDebt, Obstacle::blocked);
+  add_input(kKeptInputDebt, Obstacle::passing);
 }
 
 void SessionDebts::when_paid(Done done) {
@@ -220,9 +242,11 @@ void SessionDebts::tick() {
   const auto waiting =
       static_cast<std::uint32_t>(std::min<std::size_t>(client_.waiting_input(), UINT32_MAX));
   const bool has_advanced = waiting < std::exchange(waiting_at_tick_, waiting);
+  const bool is_kept = input_bytes() != 0 && may_outstay_peer() && obstacle() == Obstacle::passing;
   if (!is_input_late()) {
-    const bool is_stuck = waiting != 0 && !has_advanced && !has_work() &&
-                          client_.releases.empty() && wait_reason_of(client_) == WaitReason::none;
+    const bool is_stuck =
+        is_kept || (waiting != 0 && !has_advanced && !has_work() && client_.releases.empty() &&
+                    wait_reason_of(client_) == WaitReason::none);
     if (!is_stuck)
       stuck_ticks_ = 0;
     else if (stuck_ticks_ < kLateInputTicks)

@@ -49,7 +49,12 @@ class SessionDebts {
   /// has been handled or given up, which may be at once.
   void end_input(CountInput count, Done done);
   bool has_peer_left() const { return has_peer_left_; }
-  /// Whether the peer has left input that a slow request has delayed for about a second.
+  /// Whether the session of a peer that has left may wait for whatever holds up its input. It must
+  /// have nothing that other clients need, and the node must have room for it.
+  bool may_outstay_peer();
+  /// A channel has got its first consumer (1), or has lost its last one (-1).
+  void count_consuming_channels(int change);
+  /// Whether the peer has left input that a slow request or an alarm has delayed for a second.
   bool is_input_late() const;
 
   bool is_clear() const;
@@ -81,6 +86,7 @@ class SessionDebts {
   std::uint32_t waiting_at_tick_{0};  // Client::waiting_input() at the last tick
   std::uint8_t stuck_ticks_{0};       // in a row, at which that input waited for a request
   bool has_peer_left_{false};
+  std::uint16_t consuming_channels_{0};
 };
 
 }  // namespace warren::broker

@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "node/broker/memory/client_rooms.h"
 #include "node/protocols/amqp10/connection.h"
 #include "node/protocols/stomp/stomp.h"
 #include "node/wire/amqp10/frames.h"
@@ -486,13 +487,44 @@ TEST_F(DepartedClientTest, ADeletionBehindAPromptRequestActs) {
   EXPECT_FALSE(broker_->queue("/", "q"));
 }
 
-TEST_F(DepartedClientTest, InputBehindARequestThatNeverEndsIsGivenUp) {
+TEST_F(DepartedClientTest, InputOfAConsumerBehindASlowRequestIsGivenUp) {
+  consume(worker, "q", "c");
+  sync();
   declare_without_waiting();
   publish(worker, "results", "done");
   leave();
   tick(9);
   EXPECT_FALSE(has_ended);
   tick(1);
+  EXPECT_TRUE(has_ended);
+}
+
+TEST_F(DepartedClientTest, TheMessagesOfAPublisherOutlastASlowRequest) {
+  declare_without_waiting();
+  publish(worker, "results", "done");
+  leave();
+  tick(120);
+  EXPECT_FALSE(has_ended);
+  sync();
+  EXPECT_TRUE(has_ended);
+  EXPECT_EQ(ready("results"), 1U);
+}
+
+TEST_F(DepartedClientTest, AConsumerDoesNotOutlastAnAlarm) {
+  consume(worker, "q", "c");
+  sync();
+  broker_->alarms().set("other", "disk", true);
+  publish(worker, "results", "done");
+  leave();
+  EXPECT_TRUE(has_ended);
+}
+
+TEST_F(DepartedClientTest, APublisherDoesNotOutlastAnAlarmWhileTheNodeHasNoRoomForIt) {
+  const auto others = broker_->clients().rooms().take_place_of_departed(8 << 20);
+  ASSERT_TRUE(others);
+  broker_->alarms().set("other", "disk", true);
+  publish(worker, "results", "done");
+  leave();
   EXPECT_TRUE(has_ended);
 }
 
