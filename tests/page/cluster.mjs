@@ -60,6 +60,22 @@ await test("a node is put into maintenance, leads nothing meanwhile, and comes b
   assert.ok((await led(second)) > 0, `${second} leads nothing again`);
 });
 
+await test("a purge counts the messages that another node leads, and is refused when they have grown", async () => {
+  const { name } = (await ask("GET", "/queues?columns=name,leader")).find((one) => one.leader === second);
+  const message = { routing_key: name, payload: "x", payload_encoding: "string", properties: {} };
+  const publish = () => ask("POST", "/exchanges/%2F/amq.default/publish", message);
+  await publish();
+  await open(`queues/%2F/${name}`, `Queue ${name}`);
+  await button("Purge…").click();
+  await page.getByRole("dialog").getByRole("textbox").fill(name);
+  await publish();
+  await button(`Purge 1 message from ${name}`).click();
+  await page.getByText("Something has changed meanwhile").waitFor();
+  await picture("renewed-plan");
+  await agree(`Purge 2 messages from ${name}`, name);
+  assert.equal((await ask("GET", `/queues/%2F/${name}`)).messages, 0);
+});
+
 await test("another node's log is read: the newest line is in view, a word narrows it", async () => {
   await open(`nodes/${encodeURIComponent(third)}`, `Node ${third}`);
   await unfold("Log");
