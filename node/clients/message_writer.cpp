@@ -305,16 +305,16 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
 
 // ---- transactions -------------------------------------------------------------------------------
 
-/// A message is routed when it arrives, as in RabbitMQ. Later changes of bindings and permissions
-/// do not affect it, so the commit has nothing left to refuse.
+/// A message is routed when it arrives, as in RabbitMQ. Later changes of bindings do not affect
+/// it, but CommitRights checks the permissions again.
 KeptPublish MessageWriter::keep() {
   close_record();
   const bool is_in_doubt = is_route_in_doubt();
   KeptPublish kept{
       {}, unroutable_, route_->unreachable, is_in_doubt, route_->reply_token, route_->skipped, {}};
   for (const Target* t : route_->targets) kept.queues.push_back(t->queue->def().uid);
-  if (std::vector<std::string_view> extra; exchange_.empty() && checked_.scan().has_extra_keys &&
-                                           collect_extra_keys(checked_.scan().headers, extra))
+  if (std::vector<std::string_view> extra;
+      checked_.scan().has_extra_keys && collect_extra_keys(checked_.scan().headers, extra))
     kept.extra_keys.assign(extra.begin(), extra.end());
   const bool alone =
       open_.offset == 0 && batch_->count == 0 && batch_->block->size() >= kOwnBlockFrom;

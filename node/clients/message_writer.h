@@ -48,7 +48,7 @@ struct KeptPublish {
   bool is_in_doubt;  ///< it was routed by bindings that may have been outdated
   std::string reply_token;
   std::vector<metadata::QueueUid> queues;  ///< including the unavailable ones
-  std::vector<std::string> extra_keys;     ///< of CC and BCC, through the default exchange
+  std::vector<std::string> extra_keys;     ///< of CC and BCC
 };
 
 using KeptPublishes = std::list<KeptPublish>;

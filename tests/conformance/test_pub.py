@@ -298,6 +298,8 @@ def test_a_commit_checks_the_permissions_for_its_messages_again(env):
 
     with closes_channel(403, "ACCESS_REFUSED - .*topic 'secret'", (90, 20)):
         transaction("secret").call("tx.commit")
+    with closes_channel(403, "ACCESS_REFUSED - .*topic 'hidden'", (90, 20)):
+        transaction("open", props={"headers": {"BCC": ["hidden"]}}).call("tx.commit")
     eq(count(admin, "q"), 0)
     transaction("open").call("tx.commit")
     eq(count(admin, "q"), 601)
@@ -337,31 +339,25 @@ def test_PUB_04_the_default_exchange_finds_queues_at_the_commit(env):
 @case()
 def test_PUB_04_where_to_is_decided_at_the_publish(env):
     ch, other = env.ch(), env.ch()
-    gone, later, u = env.name("x"), env.name("x"), env.user()
+    gone, later = env.name("x"), env.name("x")
     q, late, dropped = (other.declare(env.name(), durable=True).queue for _ in range(3))
     for queue in (q, late):
         env.undo(lambda queue=queue: env.ch().delete(queue))
     for x in (gone, later):
         other.exchange(x)
     other.call("queue.bind", queue=q, exchange=gone, routing_key="k", arguments={})
-    limited = env.ch(user=u, password="pw")
-    for c in (ch, limited):
-        c.call("tx.select")
+    ch.call("tx.select")
     ch.publish(gone, "k", "1")
     ch.publish(later, "k", "2")
     ch.publish("", dropped, "3", mandatory=True)
-    limited.publish("", q, "4")
     ch.sync()
-    limited.sync()
     other.xdelete(gone)
     other.call("queue.bind", queue=late, exchange=later, routing_key="k", arguments={})
     other.delete(dropped)
-    env.allow(u, write="^$")
     ch.send("tx.commit")
     eq(ch.wait("basic.return", "tx.commit-ok").routing_key, dropped)
     ch.wait("tx.commit-ok")
-    limited.call("tx.commit")
-    eq((count(other, q), count(other, late)), (2, 0))
+    eq((count(other, q), count(other, late)), (1, 0))
     other.xdelete(later)
 
 
