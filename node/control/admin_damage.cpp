@@ -270,9 +270,9 @@ std::vector<std::string> damage_reasons(const AdminCall& call, const metadata::Q
                     node, loss_text(def, *plan)));
   reasons.push_back(
       plan->obstacle.empty()
-          ? fmt::format("'rabbitmqctl repair_queue -p {} {} --dry-run' lists the loss, and prints "
-                        "the token with which the queue goes on",
-                        def.vhost, def.name)
+          ? "this command lists the loss, and prints the token with which the queue goes on: " +
+                printed_command("rabbitmqctl repair_queue", {"-p", def.vhost}, {def.name},
+                                {"--dry-run"})
           : fmt::format("the damaged copy on {} waits: {}", node, obstacle_text(call, *plan)));
   return reasons;
 }
