@@ -37,10 +37,11 @@ void Applier::add_predeclared_exchanges(Vhost& vhost) {
 }
 
 Result<void> Applier::operator()(const PutVhost& command) {
-  const VhostDef& def = command.def;
+  VhostDef def = command.def;
   if (def.name.empty()) return make_error(Errc::invalid_argument, "a vhost needs a name");
   if (auto ok = check_short_text("vhost name", def.name); !ok) return ok;
   Vhost* existing = find_vhost(def.name);
+  if (existing != nullptr) def.id = existing->def.id;
   if (existing != nullptr && existing->def == def) return {};
   Vhost& vhost = existing != nullptr ? *existing : c_.vhosts_[def.name];
   vhost.def = def;

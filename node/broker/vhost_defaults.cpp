@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/metadata/vhost_id.h"
 #include "node/access/passwords.h"
 #include "node/broker/broker.h"
 #include "node/broker/policies/policy_definition.h"
@@ -67,6 +68,8 @@ Result<void> add_default_users(Broker& broker, const std::string& vhost,
 Result<void> add_vhost_defaults(Broker& broker, std::vector<metadata::Command>& commands) {
   const access::Restrictions& settings = broker.options().access.restrictions;
   const metadata::Catalogue& catalogue = broker.catalogue();
+  for (metadata::Command& command : commands)
+    metadata::propose_vhost_id(command, catalogue, broker.wall_ms());
   settings.add_default_limits(commands, catalogue, broker.access().patterns());
   if (settings.default_users.empty() && settings.default_policies.empty()) return {};
   const auto creates_vhost = [&catalogue](const metadata::Command& command) {

@@ -119,3 +119,32 @@ def test_a_flood_of_changes_is_bounded_and_displaces_no_rare_event(bed):
     eq(len(events(bed, "n2", "--limit", "9999")), 4000)
     eq([row["action"] for row in events(bed, "n2", "--text", "rare")], ["add_vhost"])
     check((data_of(bed["n1"]) / "timeline").read_bytes().count(b"\n") <= 8001, "the file is not compacted")
+
+
+@case(2, weight=10, **OURS)
+def test_a_tenant_sees_no_event_of_a_deleted_vhost_even_if_its_deletion_is_forgotten(bed):
+    def move_in(queue):
+        bed.ctl("n1", "add_vhost", "flat")
+        bed.ctl("n1", "set_permissions", "-p", "flat", "guest", ".*", ".*", ".*")
+        ask(bed, "n1", "PUT", f"queues/flat/{queue}", {"durable": True}, code=201)
+
+    def seen(host, route):
+        return {row["name"] for row in get(bed, host, route) if row.get("vhost") == "flat"}
+
+    move_in("former")
+    bed.ctl("n1", "delete_vhost", "flat")
+    move_in("present")
+    bed.ctl("n2", "set_vhost_limits", "-p", "flat", '{"max-queues": 9}')
+    check({"former", "present"} <= seen("n2", "events"), "an administrator sees both")
+    check("vhost_id" not in str(get(bed, "n2", "events")), "the id is shown")
+    bed.ctl("n1", "set_user_tags", "guest", "management")
+    for host in ("n1", "n2"):
+        bed[host].stop()
+    for host in ("n1", "n2"):
+        path = data_of(bed[host]) / "timeline"
+        lines = path.read_bytes().splitlines(keepends=True)
+        path.write_bytes(b"".join(line for line in lines if b" delete_vhost " not in line))
+    bed.start("n1", "n2")
+    for host in ("n1", "n2"):
+        for route in ("events", "audit"):
+            eq(seen(host, route), {"present"}, f"{route} on {host}")

@@ -19,8 +19,8 @@ class EventFilter {
   Millis since_ms() const { return since_ms_; }
   Millis until_ms() const { return until_ms_; }
   /// Takes a row of timeline_row() and the event's line. Order: the newest first, because the users
-  /// of a virtual host do not see the events before its last deletion, which belong to another one
-  /// of the same name.
+  /// of a virtual host do not see the events before its last deletion. Only that tells apart two
+  /// hosts of one name that have no ids.
   bool accepts(const boost::json::object& row, std::string_view line);
 
  private:

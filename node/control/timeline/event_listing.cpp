@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/control/timeline/event_filter.h"
 #include "node/control/timeline/event_rows.h"
 #include "node/runtime/timeline/timeline_service.h"
@@ -22,6 +23,16 @@ std::int64_t limit_of_view(const AdminCall& call, EventView view) {
   constexpr auto kAll = static_cast<std::int64_t>(timeline::Timeline::kEventsMax);
   return std::clamp<std::int64_t>(call.number("limit", view == EventView::failovers ? kAll : 200),
                                   1, view == EventView::audit ? 1'000 : kAll);
+}
+
+/// The users of a virtual host see no event of an earlier one of the same name.
+bool is_of_deleted_vhost(const AdminCall& call, const timeline::Event& event,
+                         const json::object& row) {
+  const std::string name = text_in(row, "vhost");
+  if (name.empty()) return false;
+  App* const app = call.node.app();
+  const auto* vhost = app == nullptr ? nullptr : app->broker().catalogue().find_vhost(name);
+  return vhost == nullptr || vhost->def.id != event.vhost_id();
 }
 
 /// Goes through this node's copy of the timeline, the newest event first.
@@ -41,7 +52,8 @@ class EventWalk {
     const bool is_wanted = is_in_view(event) && event.wall_ms <= filter_.until_ms();
     if (!is_wanted && event.first_word() != "delete_vhost") return true;
     json::object row = timeline_row(event);
-    if (!filter_.accepts(row, event.line) || !is_wanted) return true;
+    if (!filter_.accepts(row, event.shown_line()) || !is_wanted) return true;
+    if (call.flag("objects_only") && is_of_deleted_vhost(call, event, row)) return true;
     --left_;
     if (view_ == EventView::failovers) return call.sink->row(as_failover_row(row));
     if (view_ == EventView::audit) return call.sink->row(as_audit_row(std::move(row)));

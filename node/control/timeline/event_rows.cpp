@@ -74,9 +74,9 @@ std::string audited_change_sentence(const json::object& row, const json::object&
 
 json::object timeline_row(const timeline::Event& event) {
   boost::system::error_code error;
-  json::value parsed = json::parse(audit_line_json(event.line), error);
+  json::value parsed = json::parse(audit_line_json(event.shown_line()), error);
   const json::object fields =
-      error ? json::object{{"line", event.line}} : std::move(parsed.get_object());
+      error ? json::object{{"line", event.shown_line()}} : std::move(parsed.get_object());
   json::object row{{"time", event.wall_ms},
                    {"kind", event.is_audited ? "audit" : event.first_word()},
                    {"node", event.reporter},

@@ -25,7 +25,27 @@ bool take_event_number(std::string_view& line, Number& out, int base) {
   return error == std::errc() && end == word.data() + word.size();
 }
 
+constexpr std::string_view kVhostIdField = " vhost_id=";
+
 }  // namespace
+
+void append_vhost_id(std::string& line, std::uint64_t id) {
+  line += fmt::format("{}{}", kVhostIdField, id);
+}
+
+/// A name that contains the field's text is quoted, so no number ends the line after it.
+std::uint64_t Event::vhost_id() const {
+  const std::size_t at = line.rfind(kVhostIdField);
+  if (at == std::string::npos) return 0;
+  std::string_view rest = std::string_view(line).substr(at + kVhostIdField.size());
+  std::uint64_t id = 0;
+  return take_event_number(rest, id, 10) && rest.empty() ? id : 0;
+}
+
+std::string_view Event::shown_line() const {
+  return std::string_view(line).substr(0,
+                                       vhost_id() == 0 ? line.size() : line.rfind(kVhostIdField));
+}
 
 void append_event(std::string& out, const Event& event) {
   const std::string body =

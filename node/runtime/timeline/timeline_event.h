@@ -23,9 +23,15 @@ struct Event {
   std::string line;
 
   std::string_view first_word() const { return std::string_view(line).substr(0, line.find(' ')); }
+  /// The id of the event's virtual host, which is the last field of the line; 0 = none.
+  std::uint64_t vhost_id() const;
+  /// The line without that id.
+  std::string_view shown_line() const;
   bool operator==(const Event&) const = default;
 };
 using EventRef = std::shared_ptr<const Event>;
+
+void append_vhost_id(std::string& line, std::uint64_t id);
 
 /// Appends the event as one line with a checksum.
 void append_event(std::string& out, const Event& event);

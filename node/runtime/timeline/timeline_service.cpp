@@ -1,11 +1,13 @@
 #include "node/runtime/timeline/timeline_service.h"
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
 #include <deque>
 #include <mutex>
 #include <random>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/membership/majority.h"
 #include "node/runtime/node.h"
 
@@ -44,6 +46,15 @@ timeline::ClusterSight sight_of_cluster(App& app, const Loop& loop, const std::s
            .survives())
     sight.conditions.insert(no_majority);
   return sight;
+}
+
+/// Returns 0 if the line names no virtual host that has an id.
+std::uint64_t id_of_vhost_in(std::string_view line, const metadata::Catalogue& catalogue) {
+  boost::system::error_code error;
+  const boost::json::value fields = boost::json::parse(audit_line_json(line), error);
+  if (error) return 0;
+  const auto* vhost = catalogue.find_vhost(text_in(fields.get_object(), "vhost"));
+  return vhost == nullptr ? 0 : vhost->def.id;
 }
 
 }  // namespace
@@ -152,6 +163,9 @@ void TimelineService::accept(const timeline::EventRef& event) {
 
 void TimelineService::record(Millis wall_ms, std::string line, bool is_audited) {
   follow_identity();
+  if (App* const app = node_.member_app(); app != nullptr && app->group() != nullptr)
+    if (const std::uint64_t id = id_of_vhost_in(line, app->broker().catalogue()); id != 0)
+      timeline::append_vhost_id(line, id);
   accept(std::make_shared<const timeline::Event>(timeline::Event{
       origin_, ++sequence_, wall_ms, is_audited, node_.settings().node_name, std::move(line)}));
   send_soon();

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "cluster/metadata/inert.h"
+#include "cluster/metadata/vhost_id.h"
 #include "node/broker/definitions/admission.h"
 #include "node/standby/link/definition_feed.h"
 #include "node/standby/link/roles.h"
@@ -236,6 +237,7 @@ void DefinitionMirror::commit() {
   std::size_t bytes = 0;
   while (!plan_.empty() && batch.size() <= kCommandsPerBatch && bytes < kDefinitionBytesAtOnce) {
     if (const auto* entry = client_entry_of(plan_.front())) bytes += entry->value.size();
+    metadata::propose_vhost_id(plan_.front(), env_.catalogue(), env_.wall_ms());
     batch.push_back(std::move(plan_.front()));
     plan_.pop_front();
     // Queues are placed when they are proposed, by the policies that are committed then.

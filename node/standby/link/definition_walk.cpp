@@ -77,7 +77,11 @@ struct CreatingCommand {
   const Catalogue& catalogue;
   bool transient_queues;
 
-  Made operator()(const metadata::Vhost& vhost) const { return metadata::PutVhost{vhost.def}; }
+  Made operator()(const metadata::Vhost& vhost) const {
+    metadata::PutVhost put{vhost.def};
+    put.def.id = 0;  // Each cluster has its own ids, as it has its own events.
+    return put;
+  }
   Made operator()(const metadata::UserDef& def) const { return metadata::PutUser{def}; }
   Made operator()(const metadata::PermissionDef& def) const { return metadata::PutPermission{def}; }
   Made operator()(const metadata::TopicPermissionDef& def) const {
