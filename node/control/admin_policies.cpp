@@ -15,6 +15,7 @@
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/federation_checks.h"
+#include "node/broker/definitions/logout_record.h"
 #include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/queue_limits.h"
 #include "node/broker/definitions/without_effect.h"
@@ -240,7 +241,8 @@ void list_global_parameters(AdminCall& call) {
   json::object derived = derived_global_parameters(call);
   for (const auto& p : call.broker().catalogue().parameters())
     if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name" &&
-        !broker::is_migration_record(p.name) && !metadata::is_balancing_record(p.name)) {
+        !broker::is_migration_record(p.name) && !broker::is_hidden_record(p.name) &&
+        !metadata::is_balancing_record(p.name)) {
       call.sink->row({{"name", p.name}, {"value", p.value}});
       derived.erase(p.name);
     }

@@ -39,6 +39,29 @@ def test_a_page_logs_in_with_a_cookie(env):
     eq(ask(env.node, "GET", "/api/whoami", **session)[0], 401)
 
 
+@case(oracle=False, reason="3.10's cookie is the password itself")
+def test_a_logout_ends_its_session_and_only_very_many_end_older_ones(env):
+    user, other = (env.user(tags=("management",)) for _ in range(2))
+
+    def begin(name=user):
+        return {"cookie": log_in(env.node, name, "pw")[2].split(";")[0], "authorization": ""}
+
+    def statuses(*sessions):
+        return [ask(env.node, "GET", "/api/whoami", **session)[0] for session in sessions]
+
+    first, second, foreign = begin(), begin(), begin(other)
+    for _ in range(2):
+        eq(ask(env.node, "DELETE", "/api/login", **first)[0], 204)
+    eq(statuses(first, second, begin()), [401, 200, 200])
+    ended = [begin() for _ in range(80)]
+    for session in ended:
+        eq(ask(env.node, "DELETE", "/api/login", **session)[0], 204)
+    eq(set(statuses(first, second, *ended)), {401})
+    eq(statuses(foreign, begin()), [200, 200])
+    for path in ("/api/global-parameters", "/api/definitions"):
+        assert "warren_logout" not in json.dumps(get(env.node, path)), path
+
+
 @case(oracle=False, reason="3.10 challenges every client")
 def test_a_page_that_has_its_own_login_form_gets_no_challenge(env):
     def challenge(headers):

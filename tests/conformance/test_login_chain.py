@@ -201,6 +201,11 @@ def test_the_http_api_and_shovels_wait_for_the_backend(env):
     eq(get(site.node, "/api/whoami", cookie=cookie, authorization="")["name"], "ann")
     forged = cookie[:-1] + ("1" if cookie.endswith("0") else "0")
     eq(ask(site.node, "GET", "/api/whoami", cookie=forged, authorization="")[0], 401)
+    name, _, ended = log_in(site.node, "ann", "pw")[2].split(";")[0].partition("=")
+    eq(ask(site.node, "DELETE", "/api/login", cookie=f"{name}={ended}", authorization="")[0], 204)
+    for value in (ended, ended.upper()):
+        eq(ask(site.node, "GET", "/api/whoami", cookie=f"{name}={value}", authorization="")[0], 401)
+    eq(get(site.node, "/api/whoami", cookie=cookie, authorization="")["name"], "ann")
     site.service.answer = lambda _: "deny"
     eq(ask(site.node, "GET", "/api/whoami", cookie=cookie, authorization="")[0], 401)
 

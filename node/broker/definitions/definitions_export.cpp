@@ -13,6 +13,7 @@
 #include "node/broker/definitions/former_arguments.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
+#include "node/broker/definitions/logout_record.h"
 #include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/standby_record.h"
 
@@ -209,7 +210,7 @@ void DefinitionsExport::plan() {
           std::erase_if(all, [](const auto& def) {
             return !def.vhost.empty() || is_backup_record(def.name) ||
                    is_standby_record(def.name) || is_migration_record(def.name) ||
-                   metadata::is_balancing_record(def.name);
+                   is_hidden_record(def.name) || metadata::is_balancing_record(def.name);
           });
           return all;
         },

@@ -1,5 +1,7 @@
 // Logging in to and out of the management page, and the list of login attempts to the broker.
 
+#include "base/encoding.h"
+#include "base/feature_list.h"
 #include "base/json_text.h"
 #include "base/plumbing/json_reader.h"
 #include "node/control/admin_values.h"
@@ -7,6 +9,7 @@
 #include "node/http/lists/rows.h"
 #include "node/http/protocol/session.h"
 #include "node/http/server/login.h"
+#include "node/http/server/logouts.h"
 
 namespace warren::http {
 
@@ -64,13 +67,31 @@ void begin_session(const CallRef& call, const std::string& name, const std::stri
     return call->fail(400, "bad_request", "a token needs no login: send it as a Bearer token");
   const std::int64_t lasts_s = call->node.settings().http.session_timeout_min * 60;
   const Sessions sessions(call->node.cookie().secret);
+  const metadata::Catalogue& catalogue = broker.catalogue();
+  const std::int64_t until_s =
+      std::max(now_s + lasts_s, Logouts(catalogue, name).all_ended_until_s() + 1);
+  std::string nonce(catalogue.has_flag(Feature::logouts) ? 8 : 0, '\0');
+  broker.env().random(nonce);
   const std::string value =
       who->external
-          ? sessions.seal(name, password, now_s + lasts_s)
-          : sessions.make(name, broker.catalogue().find_user(name)->password_hash, now_s + lasts_s);
+          ? sessions.seal(name, password, until_s)
+          : sessions.make(name, catalogue.find_user(name)->password_hash, until_s, to_hex(nonce));
   Response response;
   response.headers.emplace_back("set-cookie", cookie(call, value, lasts_s));
   append_json(response.body, json::object{{"name", name}, {"tags", server::strings_json(tags)}});
+  call->respond(std::move(response));
+}
+
+/// The browser forgets its cookie in either case.
+void answer_logout(const CallRef& call, bool has_ended) {
+  if (call->answered()) return;
+  Response response;
+  response.status = 204;
+  if (!has_ended)
+    response = error_response(503, "unavailable",
+                              "the cluster has not recorded the logout, so a copy of the cookie "
+                              "may stay valid until it expires or the password changes");
+  response.headers.emplace_back("set-cookie", cookie(call, "", 0));
   call->respond(std::move(response));
 }
 
@@ -86,10 +107,19 @@ void log_in(const CallRef& call) {
 }
 
 void log_out(const CallRef& call) {
-  Response response;
-  response.status = 204;
-  response.headers.emplace_back("set-cookie", cookie(call, "", 0));
-  call->respond(std::move(response));
+  broker::Broker& broker = call->broker();
+  const auto session = session_of(broker, call->node.cookie().secret, call->request);
+  if (!session || !broker.catalogue().has_flag(Feature::logouts)) return answer_logout(call, true);
+  const Millis limit_ms = call->node.settings().cluster.status_timeout_ms * 9 / 10;
+  call->node.loop().after(limit_ms, [weak = std::weak_ptr(call)] {
+    if (const auto waiting = weak.lock()) answer_logout(waiting, false);
+  });
+  broker.apply_all(Logouts(broker.catalogue(), session->user)
+                       .end(session->cookie, session->until_s, broker.wall_ms() / 1000),
+                   [call](const Result<void>& done) {
+                     // Only the removal of an old record can fail with not_found.
+                     answer_logout(call, done || done.error().code == Errc::not_found);
+                   });
 }
 
 /// Web pages request this before they show a login form. PageLogin answers it if OAuth is on.

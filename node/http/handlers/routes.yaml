@@ -83,7 +83,7 @@ handlers:
       forms: {application/x-www-form-urlencoded: Login}
       returns: User
       statuses: {401: The login was refused.}
-    log_out: {summary: Removes the session cookie}
+    log_out: {summary: Ends the session on all nodes and removes its cookie}
     auth_settings: {summary: "Shows the settings of single sign-on, without secrets"}
     get_password_hash: {summary: Computes a salted hash for a user's `password_hash`}
     list_auth_attempts: {summary: Counts a node's login attempts by protocol, returns: list}

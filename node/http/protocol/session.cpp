@@ -13,7 +13,7 @@ namespace warren::http {
 namespace {
 
 constexpr std::size_t kValueMax = 2048;
-constexpr std::size_t kSealNonceBytes = 12;
+constexpr std::size_t kSealNonceBytes = 12, kSealHexChars = 64;
 
 struct Parts {
   std::string user;
@@ -45,10 +45,11 @@ Sessions::Sessions(std::string_view secret)
       name_("session-" + to_hex(transport::sha256(key_)).substr(0, 8)) {}
 
 std::string Sessions::make(std::string_view user, std::string_view password_hash,
-                           std::int64_t until_s) const {
-  const std::string front = fmt::format("{}.{}", to_hex(user), until_s);
-  return front + "." +
-         to_hex(transport::hmac_sha256(key_, fmt::format("{}.{}", front, password_hash)));
+                           std::int64_t until_s, std::string_view nonce) const {
+  const std::string front = fmt::format("{}.{}.", to_hex(user), until_s);
+  const std::string sealed =
+      fmt::format("{}{}{}{}", front, password_hash, nonce.empty() ? "" : ".", nonce);
+  return fmt::format("{}{}{}", front, nonce, to_hex(transport::hmac_sha256(key_, sealed)));
 }
 
 std::string_view Sessions::find(std::string_view header) const {
@@ -70,8 +71,9 @@ std::optional<std::string> Sessions::user_of(std::string_view value) {
 bool Sessions::valid(std::string_view value, std::string_view password_hash,
                      std::int64_t now_s) const {
   const auto parts = take_apart(value);
-  return parts && now_s < parts->until_s &&
-         transport::equal_secret(value, make(parts->user, password_hash, parts->until_s));
+  if (!parts || now_s >= parts->until_s || parts->seal.size() < kSealHexChars) return false;
+  const std::string_view nonce = parts->seal.substr(0, parts->seal.size() - kSealHexChars);
+  return transport::equal_secret(value, make(parts->user, password_hash, parts->until_s, nonce));
 }
 
 std::string Sessions::sealing_key() const {
@@ -86,13 +88,24 @@ std::string Sessions::seal(std::string_view user, std::string_view password,
   return to_hex(nonce + transport::encrypt(sealing_key(), nonce, text));
 }
 
-std::optional<std::pair<std::string, std::string>> Sessions::unseal(std::string_view value,
-                                                                    std::int64_t now_s) const {
+std::optional<std::string> Sessions::decrypt(std::string_view value) const {
   if (value.size() > 2 * kValueMax) return std::nullopt;
   const auto bytes = from_hex(value);
-  if (!bytes || bytes->size() <= kSealNonceBytes) return std::nullopt;
-  const auto text = transport::decrypt(sealing_key(), bytes->substr(0, kSealNonceBytes),
-                                       bytes->substr(kSealNonceBytes));
+  // A session has one spelling, because a logout records that.
+  if (!bytes || bytes->size() <= kSealNonceBytes || to_hex(*bytes) != value) return std::nullopt;
+  return transport::decrypt(sealing_key(), bytes->substr(0, kSealNonceBytes),
+                            bytes->substr(kSealNonceBytes));
+}
+
+std::int64_t Sessions::until_s(std::string_view value) const {
+  const std::string text = decrypt(value).value_or(std::string(value));
+  const auto parts = take_apart(text);
+  return parts ? parts->until_s : 0;
+}
+
+std::optional<std::pair<std::string, std::string>> Sessions::unseal(std::string_view value,
+                                                                    std::int64_t now_s) const {
+  const auto text = decrypt(value);
   if (!text) return std::nullopt;
   auto parts = take_apart(*text);
   if (!parts || now_s >= parts->until_s) return std::nullopt;

@@ -1,7 +1,6 @@
 #pragma once
 // The login cookie. It holds the user and an expiry time, and is sealed with a key that only the
-// cluster's nodes have. Any node accepts it without keeping a list, and a password change
-// invalidates it. Pure.
+// cluster's nodes have. Any node accepts it, and a password change invalidates it. Pure.
 
 #include <cstdint>
 #include <optional>
@@ -18,9 +17,10 @@ class Sessions {
 
   /// Each cluster uses its own cookie name, because brokers on one host share a browser's cookies.
   const std::string& cookie_name() const { return name_; }
-  /// Returns the cookie's value. `password_hash` is the user's current hash.
-  std::string make(std::string_view user, std::string_view password_hash,
-                   std::int64_t until_s) const;
+  /// Returns the cookie's value. `password_hash` is the user's current hash. `nonce` tells apart
+  /// the sessions that begin in one second.
+  std::string make(std::string_view user, std::string_view password_hash, std::int64_t until_s,
+                   std::string_view nonce = {}) const;
   /// Extracts this cluster's cookie from a Cookie header; "" if it is absent.
   std::string_view find(std::string_view header) const;
   /// The user that a cookie value claims, before it is verified.
@@ -33,8 +33,11 @@ class Sessions {
   /// Returns the user and the password of a value from seal() that has not expired.
   std::optional<std::pair<std::string, std::string>> unseal(std::string_view value,
                                                             std::int64_t now_s) const;
+  /// The expiry time of a value that valid() or unseal() has accepted.
+  std::int64_t until_s(std::string_view value) const;
 
  private:
+  std::optional<std::string> decrypt(std::string_view value) const;
   std::string sealing_key() const;
 
   std::string key_, name_;

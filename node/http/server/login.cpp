@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/http/protocol/session.h"
+#include "node/http/server/logouts.h"
 
 namespace warren::http {
 
@@ -22,22 +23,37 @@ void ask_backends(broker::Broker& broker, const Request& request, const access::
 
 void resume_session(broker::Broker& broker, std::string_view secret, const Request& request,
                     LoginDone done) {
-  const Sessions sessions(secret);
-  const auto value = sessions.find(request.cookie);
-  const std::int64_t now_s = broker.wall_ms() / 1000;
-  if (const auto sealed = sessions.unseal(value, now_s))
-    return ask_backends(broker, request, {sealed->first, sealed->second}, std::move(done));
+  const std::optional<CookieSession> session = session_of(broker, secret, request);
+  if (session && session->password)
+    return ask_backends(broker, request, {session->user, *session->password}, std::move(done));
   if (auto usable = broker.access().logins().check_catalogue(); !usable)
     return done(usable.error());
-  const auto name = Sessions::user_of(value);
-  const auto* user = name ? broker.catalogue().find_user(*name) : nullptr;
-  if (user != nullptr && sessions.valid(value, user->password_hash, now_s) &&
-      broker.access().logins().resumes_session(user->name, request.loopback))
-    return done(access::Identity(user->name));
+  if (session && broker.access().logins().resumes_session(session->user, request.loopback))
+    return done(access::Identity(session->user));
   done(make_error(Errc::unauthenticated, "no credentials"));
 }
 
 }  // namespace
+
+std::optional<CookieSession> session_of(const broker::Broker& broker, std::string_view secret,
+                                        const Request& request) {
+  const Sessions sessions(secret);
+  const std::int64_t now_s = broker.wall_ms() / 1000;
+  CookieSession session{.cookie = std::string(sessions.find(request.cookie))};
+  if (auto sealed = sessions.unseal(session.cookie, now_s)) {
+    session.user = std::move(sealed->first);
+    session.password = std::move(sealed->second);
+  } else {
+    session.user = Sessions::user_of(session.cookie).value_or("");
+    const auto* user = broker.catalogue().find_user(session.user);
+    if (user == nullptr || !sessions.valid(session.cookie, user->password_hash, now_s))
+      return std::nullopt;
+  }
+  session.until_s = sessions.until_s(session.cookie);
+  if (Logouts(broker.catalogue(), session.user).has_ended(session.cookie, session.until_s))
+    return std::nullopt;
+  return session;
+}
 
 std::optional<access::SaslClaim> claim_of(const Request& request) {
   if (const auto token = parse_bearer(request.authorization))

@@ -2,6 +2,7 @@
 // Logs in the user of an HTTP request. A remote backend may answer later, so the results come by
 // callback. Owner: the loop's thread.
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -15,6 +16,16 @@
 namespace warren::http {
 
 using LoginDone = std::function<void(Result<access::Identity>)>;
+
+struct CookieSession {
+  std::string cookie{}, user{};
+  std::optional<std::string> password{};  ///< of a user of an external backend
+  std::int64_t until_s{0};
+};
+
+/// Returns the session of the request's cookie, unless it is forged, has expired or has ended.
+std::optional<CookieSession> session_of(const broker::Broker& broker, std::string_view secret,
+                                        const Request& request);
 
 /// Returns the Basic credentials or the Bearer token of a request.
 std::optional<access::SaslClaim> claim_of(const Request& request);
