@@ -2,13 +2,22 @@
 
 #include "base/release.h"
 
+#include <algorithm>
+#include <array>
+
 #include "base/feature_list.h"
 
 namespace warren {
 
 namespace {
 
-constexpr Release kRelease{"0.8.0", 1, 3, kFeatureFlags};
+constexpr auto kKnownFlags = [] {
+  std::array<FeatureFlag, kFeatureFlags.size() + kRetiredFlags.size()> flags{};
+  std::ranges::merge(kFeatureFlags, kRetiredFlags, flags.begin(), {}, &FeatureFlag::name, &FeatureFlag::name);
+  return flags;
+}();
+
+constexpr Release kRelease{"0.8.0", 1, 3, kKnownFlags};
 
 }  // namespace
 

@@ -20,7 +20,7 @@ notes:
   atomic_transfers: See [exactly once](../develop/exactly-once.md).
   body_references: See [bodies between nodes](bodies-on-disc.md#bodies-between-nodes).
   body_tables: See [a backlog](bodies-on-disc.md#a-backlog).
-  compat_level: See [the compatibility level](../operate/compatibility-level.md). This flag also enables the exchange type `x-federation-upstream`, and the annotations of a `modified` outcome.
+  compat_level: See [the compatibility level](../operate/compatibility-level.md).
   compat_level_4_3: See [level 4.3](../operate/compatibility-level.md#level-43).
   consumer_grace: See [consumers on a silent node](../develop/failover.md#consumers-on-a-silent-node).
   copied_routes: See [what a backup guarantees](../operate/backup.md#what-a-backup-guarantees).
@@ -40,7 +40,7 @@ notes:
   metadata_leases: See [outdated metadata](../develop/failover.md#a-node-with-outdated-metadata).
   migration: See [migration](../operate/migration.md).
   min_confirm_discs: See [confirms](../operate/confirms.md#refusing-publishes-instead).
-  mqtt: See [MQTT](../develop/mqtt.md), whose port stays closed without this flag.
+  mqtt: See [MQTT](../develop/mqtt.md).
   node_health: See [sick hosts](../repair/sick-hosts.md).
   node_zones: See [zones](../operate/zones.md).
   paced_recovery: See [large clusters](../operate/cluster-size.md).
@@ -53,7 +53,7 @@ notes:
   restore_marks: See [live messages](../operate/backup.md#a-restore-never-removes-live-messages).
   shared_bodies: See [a message in many queues](bodies-on-disc.md#a-message-in-many-queues).
   standby: See [standby clusters](../operate/standby.md).
-  stored_keys: With this flag, a [message that an exchange keeps](../develop/exchanges.md#messages-that-wait-for-a-queue) also stores the queues that it waits for.
+  stored_keys: A [message that an exchange keeps](../develop/exchanges.md#messages-that-wait-for-a-queue) also stores the queues that it waits for.
   stream_compaction: See [stored offsets](../develop/stream-protocol.md#publishing-ids-and-stored-offsets).
-  stream_protocol: See [the stream protocol](../develop/stream-protocol.md), whose port stays closed without this flag.
+  stream_protocol: See [the stream protocol](../develop/stream-protocol.md).
   witness: See [the witness](../operate/witness.md).

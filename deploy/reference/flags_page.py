@@ -15,8 +15,9 @@ its release. After an upgrade, the new flags stay off until you
 release afterwards. A flag cannot be disabled.
 
 `rabbitmqctl list_feature_flags` shows each flag as `enabled`, `disabled` or `unavailable`. The last state
-means that a member does not know the flag yet. A *required* flag is always enabled, and is listed because
-tools for RabbitMQ look for it.
+means that a member does not know the flag yet. A *retired* flag belongs to an earlier release. The cluster
+enables it by itself, and the tools show it as stable. A *required* flag is always enabled, and is listed
+because tools for RabbitMQ look for it.
 
 | flag | since | stability | effect |
 |---|---|---|---|
@@ -29,6 +30,10 @@ def flags_page(source: str, releases: list[str], texts: dict[str, Any]) -> str:
     flags = re.findall(rf"\bFLAG\((\w+),[\s\\]*(\w+),((?:[\s\\]*{STRING})+)\)", source)
     if len(flags) != len(re.findall(r"\bFLAG\(", source)):
         raise ValueError("cannot read every row of the list of feature flags")
+    retired = re.findall(rf'\{{"(\w+)",\s*Stability::(\w+),((?:\s*{STRING})+)\}}', source)
+    if len(retired) != len(re.findall(r'\{"', source)):
+        raise ValueError("cannot read every row of the list of retired feature flags")
+    flags += [(name, stability.replace("stable", "retired"), about) for name, stability, about in retired]
     if missing := set(releases[1:]) - set(texts["released"]):
         raise ValueError(f"flags.yaml must list the flags of {sorted(missing)}")
     since = {name: release for release, names in texts["released"].items() for name in names}

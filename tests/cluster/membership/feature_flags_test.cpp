@@ -114,10 +114,13 @@ TEST(FeatureFlagsTest, CLU_25_AsJson) {
 }
 
 TEST(FeatureFlagsTest, AFlagIsFoundByItsNameAmongThoseOfOtherReleases) {
-  const Names stored{"compat_level_4_3", "of_a_later_release", "witness"};
-  EXPECT_TRUE(has_feature(stored, Feature::compat_level_4_3));
-  EXPECT_TRUE(has_feature(stored, Feature::witness));
-  EXPECT_FALSE(has_feature(stored, Feature::compat_level));
+  std::uint8_t number = 0;
+  for (const FeatureFlag& flag : kFeatureFlags) {
+    const auto feature = static_cast<Feature>(number++);
+    const std::string name(flag.name);
+    EXPECT_TRUE(has_feature(Names{"of_a_later_release", name}, feature)) << name;
+    EXPECT_FALSE(has_feature(Names{name + "_2", "witness"}, feature)) << name;
+  }
 }
 
 TEST(FeatureFlagsTest, ANewClusterHasAllRetiredFlagsAndAnOldOneLacksThoseAfterItsRelease) {

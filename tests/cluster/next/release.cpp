@@ -13,6 +13,7 @@ namespace {
 
 std::vector<FeatureFlag> flags_of_release() {
   std::vector<FeatureFlag> flags(kFeatureFlags.begin(), kFeatureFlags.end());
+  flags.insert(flags.end(), kRetiredFlags.begin(), kRetiredFlags.end());
   flags.push_back({"on_trial", Stability::experimental, "what the later release tries"});
   flags.push_back({"written_anew", Stability::stable, "what the later release stores in another form"});
   std::ranges::sort(flags, {}, &FeatureFlag::name);
