@@ -5,8 +5,9 @@ from protocol_load import PLUGINS, start_writers
 from test_faults import ALL
 from test_first_release import previous_programs, restart
 from test_hiccups import JOBS, Subscriber, await_empty_queues, publish
+from test_standby import caught_up, follow, standby
 from test_stored_upgrades import (CLUSTER, HOSTS, QUEUES, await_three_copies, disabled_flags,
-                                  has_retired_flags, keeps_hash_mappings, unpack_cluster)
+                                  has_messages, has_retired_flags, keeps_hash_mappings, unpack_cluster)
 from traffic import Publisher, drained, nothing_lost
 
 
@@ -51,17 +52,22 @@ def test_a_rolling_upgrade_from_the_previous_release_loses_nothing(bed, kill):
         writer.verify("n3")
 
 
+def begin_without_flags(bed):
+    """Starts the previous release with only the flags of 0.1.0; the folder of its programs."""
+    unpack_cluster(bed, "0.8.0-unflagged")
+    for name in HOSTS:
+        bed[name].bin = previous_programs()
+    bed.start(*HOSTS)
+    eq(len(disabled_flags(bed)), 58)
+    return previous_programs()
+
+
 @case(**CLUSTER, stage="upgrade", weight=40,
       table={"drained": ("n1", False), "killed": ("n1", True), "the RAM node first": ("n4", False)})
 def test_a_rolling_upgrade_of_a_cluster_without_flags_loses_nothing(bed, row):
     """The first upgraded node enables the retired flags while the others serve their clients."""
     first, kill = row
-    previous, current = previous_programs(), bed.bin
-    unpack_cluster(bed, "0.8.0-unflagged")
-    for host in bed:
-        host.bin = previous
-    bed.start(*HOSTS)
-    eq(len(disabled_flags(bed)), 58)
+    previous, current = begin_without_flags(bed), bed.bin
     publishers = [Publisher(bed, host, queue, pause=0.05) for host in ("n2", "n4") for queue in QUEUES]
 
     def install(name, programs):
@@ -85,6 +91,30 @@ def test_a_rolling_upgrade_of_a_cluster_without_flags_loses_nothing(bed, row):
     for queue in QUEUES:
         eq(bodies_of(queue)[:50], [str(number) for number in range(10, 60)], queue)
     keeps_hash_mappings(bed, "n2")
+
+
+@case(**{**CLUSTER, "count": 5}, stage="upgrade", weight=10)
+def test_a_node_that_joins_a_cluster_without_flags_enables_them(bed):
+    begin_without_flags(bed)
+    bed.start("n5")
+    bed.join("n5", "n1")
+    has_retired_flags(bed, "n1")
+    has_messages(bed, "n5", "0.8.0-unflagged")
+    keeps_hash_mappings(bed, "n5")
+
+
+@case(**CLUSTER, second_site=1, stage="upgrade", weight=15)
+def test_an_upgraded_standby_copies_a_primary_that_lacks_most_flags(bed):
+    begin_without_flags(bed)
+    for flag in ("standby", "message_restore"):
+        bed.ctl("n1", "enable_feature_flag", flag)
+    bed.start("s1")
+    follow(bed, "s1", ALL)
+    caught_up(bed, "s1")
+    bed.power_off(*HOSTS)
+    standby(bed, "s1", "promote")
+    has_messages(bed, "s1", "0.8.0-unflagged")
+    keeps_hash_mappings(bed, "s1")
 
 
 @case(2, stage="upgrade", oracle=False, joined=False, start=False, weight=10,
