@@ -108,6 +108,7 @@ def test_an_upgraded_standby_copies_a_primary_that_lacks_most_flags(bed):
     begin_without_flags(bed)
     for flag in ("standby", "message_restore"):
         bed.ctl("n1", "enable_feature_flag", flag)
+    bed.ctl("n1", "delete_queue", "stream")  # No standby can copy a stream of the first release.
     bed.start("s1")
     follow(bed, "s1", ALL)
     caught_up(bed, "s1")

@@ -116,7 +116,7 @@ def test_an_upgrade_waits_for_a_majority_but_not_for_every_member(bed, archive_n
     has_messages(bed, "n3", archive_name, [queue for queue in QUEUES if queue not in early])
 
 
-@case(**CLUSTER, weight=8)
+@case(**CLUSTER, weight=8, conf="warren.force_boot_wait = 1000\n")
 def test_the_last_node_of_a_cluster_without_flags_is_upgraded_by_a_forced_start(bed):
     unpack_cluster(bed, "0.1.0-cluster")
     bed.ctl("n1", "force_boot")
