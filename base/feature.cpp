@@ -7,7 +7,7 @@
 namespace warren {
 
 std::string_view feature_name(Feature feature) {
-  return std::data(kFeatureFlags)[static_cast<std::size_t>(feature)].name;
+  return kFeatureFlags[static_cast<std::size_t>(feature)].name;
 }
 
 bool has_feature(std::span<const std::string> names, Feature feature) {

@@ -3,7 +3,7 @@
 // and sent, and therefore never changes. Its number does not leave the process.
 
 #include <array>
-#include <initializer_list>
+#include <cstddef>
 #include <string_view>
 
 #include "base/feature.h"
@@ -21,12 +21,14 @@ namespace warren {
 
 #define WARREN_FEATURE_ENUMERATOR(name, stability, about) name,
 enum class Feature : std::uint8_t { WARREN_FEATURES(WARREN_FEATURE_ENUMERATOR) };
+/// Gives the table its size, which cannot be deduced while a release has no flag of its own.
+enum class FeatureCount : std::uint8_t { WARREN_FEATURES(WARREN_FEATURE_ENUMERATOR) count };
 #undef WARREN_FEATURE_ENUMERATOR
 
 #define WARREN_FEATURE_ROW(name, stability, about) FeatureFlag{#name, Stability::stability, about},
-/// Order: that of the enumerators. The list may be empty.
-inline constexpr std::initializer_list<FeatureFlag> kFeatureFlags{
-    WARREN_FEATURES(WARREN_FEATURE_ROW)};
+/// Order: that of the enumerators.
+inline constexpr std::array<FeatureFlag, static_cast<std::size_t>(FeatureCount::count)>
+    kFeatureFlags{WARREN_FEATURES(WARREN_FEATURE_ROW)};
 #undef WARREN_FEATURE_ROW
 
 /// The oldest release that may share a cluster with this one. It knows all retired flags.
