@@ -84,7 +84,8 @@ bool routes(std::string_view type) {
 std::span<const ExchangeType> exchange_types() { return kTypes; }
 
 Result<void> check_exchange_type(std::string_view type) {
-  if (std::ranges::find(kTypes, type, &ExchangeType::name) != kTypes.end()) return {};
+  // Only federation links declare their type, so it is not listed.
+  if (type == kFederationUpstreamType || std::ranges::find(kTypes, type, &ExchangeType::name) != kTypes.end()) return {};
   return make_error(Errc::unsupported, "unknown exchange type '" + std::string(type) + "'");
 }
 

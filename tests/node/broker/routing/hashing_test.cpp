@@ -225,7 +225,7 @@ TEST_F(HashingTest, Exc15LocalRandomRules) {
 TEST_F(HashingTest, KnownTypes) {
   for (const char* good : {"direct", "fanout", "topic", "headers", "x-consistent-hash",
                            "x-modulus-hash", "x-random", "x-local-random",
-                           "x-delayed-message", "x-message-deduplication"})
+                           "x-delayed-message", "x-message-deduplication", "x-federation-upstream"})
     EXPECT_TRUE(check_exchange_type(good)) << good;
   for (const char* bad : {"", "Direct", "nope", "x-recent-history"})
     EXPECT_FALSE(check_exchange_type(bad)) << bad;
