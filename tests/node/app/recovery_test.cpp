@@ -1,12 +1,12 @@
 // Crashes of a whole node without sockets: what was confirmed is there afterwards, what was
 // acknowledged and durable never comes back, order is kept. Random seeds, printed.
 
-#include <algorithm>
-#include <set>
-
 #include "cluster/replica/records.h"
 #include "tests/node/app/store_node.h"
 #include "tests/support/seeds.h"
+
+#include <algorithm>
+#include <set>
 
 namespace warren::server::test {
 namespace {
@@ -152,7 +152,13 @@ TEST_F(RecoveryTest, ACommittedTransactionSurvivesWithItsAcks) {
   EXPECT_EQ(drain("r"), Texts{"out"});
 }
 
-TEST_F(RecoveryTest, DeadLettersAreInOnePlaceAtLeast) {
+/// The parameter is the number of group commits between the rejection and the crash.
+class DeadLetterRecoveryTest : public RecoveryTest, public testing::WithParamInterface<int> {};
+INSTANTIATE_TEST_SUITE_P(Commits, DeadLetterRecoveryTest, testing::Range(0, 4));
+
+TEST_P(DeadLetterRecoveryTest, DeadLettersAreInOnePlaceAtLeast) {
+  const int commits = GetParam();
+  const bool is_settled = commits == 3;
   start();
   auto& client = node->connect();
   FieldTable arguments;
@@ -168,12 +174,13 @@ TEST_F(RecoveryTest, DeadLettersAreInOnePlaceAtLeast) {
   node->settle();
   client.send(1, amqp::BasicReject{1, false});
   node->run();
-  node->commit();
+  for (int n = 0; n < commits; ++n) node->commit();
+  if (is_settled) node->settle();
   crash();
-  auto here = drain("source");
-  const auto there = drain("dead");
-  here.insert(here.end(), there.begin(), there.end());
-  EXPECT_EQ(here, Texts{"m"});
+  const Texts here = drain("source"), there = drain("dead");
+  EXPECT_TRUE(here == Texts{"m"} || there == Texts{"m"});
+  EXPECT_LE(here.size() + there.size(), 2U);
+  if (is_settled) EXPECT_EQ(std::pair(here, there), std::pair(Texts{}, Texts{"m"}));
 }
 
 TEST_F(RecoveryTest, AnOrderlyStopReplaysNothing) {
@@ -198,16 +205,15 @@ TEST_F(RecoveryTest, StartUpSaysWhatTheStoreSays) {
   EXPECT_EQ(node->start().error().code, Errc::io);
 }
 
-// ---- random crashes
-// -------------------------------------------------------------------------------------
+// ---- random crashes -------------------------------------------------------------------------------------
 
 /// What the clients know about the messages they sent.
 struct Book {
-  std::map<std::string, std::string> queue_of;  // body -> queue
-  std::set<std::string> confirmed;              // the broker promised them
-  std::set<std::string> acked;                  // acknowledged, durable or not
-  std::set<std::string> gone;                   // acknowledged, and the removal is durable
-  std::map<std::string, int> number;            // order of sending
+  std::map<std::string, std::string> queue_of;           // body -> queue
+  std::set<std::string> confirmed;                       // the broker promised them
+  std::set<std::string> acked;                           // acknowledged, durable or not
+  std::set<std::string> gone;                            // acknowledged, and the removal is durable
+  std::map<std::string, int> number;                     // order of sending
 };
 
 class Storm {
@@ -217,8 +223,7 @@ class Storm {
   void play(storage::FaultyStore& store, std::unique_ptr<StoreNode>& node) {
     auto& publisher = node->connect();
     auto& consumer = node->connect();
-    for (int i = 0; i < kQueues; ++i)
-      publisher.send(Say::declare_frame(1, "q" + std::to_string(i)));
+    for (int i = 0; i < kQueues; ++i) publisher.send(Say::declare_frame(1, "q" + std::to_string(i)));
     publisher.send(1, amqp::ConfirmSelect{});
     node->settle();
     (void)publisher.receive();
@@ -268,8 +273,7 @@ class Storm {
         }
         case 3:
           if (!held.empty()) {
-            auto one =
-                std::next(held.begin(), static_cast<std::ptrdiff_t>(random_.below(held.size())));
+            auto one = std::next(held.begin(), static_cast<std::ptrdiff_t>(random_.below(held.size())));
             consumer.send(1, amqp::BasicAck{one->first, false});
             book.acked.insert(one->second);
             held.erase(one);
@@ -277,8 +281,7 @@ class Storm {
           break;
         case 4:
           if (!held.empty() && random_.chance(1, 2)) {
-            auto one =
-                std::next(held.begin(), static_cast<std::ptrdiff_t>(random_.below(held.size())));
+            auto one = std::next(held.begin(), static_cast<std::ptrdiff_t>(random_.below(held.size())));
             consumer.send(1, amqp::BasicReject{one->first, true});
             held.erase(one);
           }
@@ -322,16 +325,14 @@ class Storm {
           ASSERT_FALSE(book.gone.contains(d.body)) << d.body << " was acknowledged and durable";
           ASSERT_GT(book.number[d.body], last) << "order of " << queue;
           if (!d.redelivered) {
-            ASSERT_FALSE(delivered_.contains(d.body))
-                << d.body << " was delivered before the crash";
+            ASSERT_FALSE(delivered_.contains(d.body)) << d.body << " was delivered before the crash";
           }
           last = book.number[d.body];
         }
       }
     }
     for (const auto& body : book.confirmed)
-      ASSERT_TRUE(found.contains(body) || book.acked.contains(body))
-          << body << " was confirmed and is lost";
+      ASSERT_TRUE(found.contains(body) || book.acked.contains(body)) << body << " was confirmed and is lost";
     // The next life goes on with what is there.
     book.confirmed = found;
     book.acked.clear();
@@ -376,8 +377,7 @@ TEST_F(RecoveryTest, RandomCrashesLoseNothingThatWasPromised) {
 TEST_F(RecoveryTest, AFailingDiscConfirmsNothingMore) {
   for (std::uint64_t n = 1; n <= 12; ++n) {
     for (const bool reaches : {false, true}) {
-      SCOPED_TRACE(testing::Message()
-                   << "write " << n << (reaches ? " reaches" : " does not reach"));
+      SCOPED_TRACE(testing::Message() << "write " << n << (reaches ? " reaches" : " does not reach"));
       storage::MemoryStore disc;
       storage::FaultyStore faulty(disc);
       Texts confirmed;

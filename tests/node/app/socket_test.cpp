@@ -1,13 +1,19 @@
 // Real sockets on a port that the system chooses, plain and with TLS, all on the test's thread: the
 // loop is polled, nothing sleeps.
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
+#include "base/net/socket_round.h"
+#include "node/net/client_ports.h"
+#include "node/net/listener.h"
+#include "tests/node/app/store_node.h"
+
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+
+#include <arpa/inet.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -69,8 +75,7 @@ class SocketTest : public testing::TestWithParam<bool> {
     ASSERT_TRUE(node.start());
     if (GetParam()) {
       certificate = make_certificate();
-      auto made = net::CertificateWatcher::start(
-          node.loop().io(), listener_tls_options(certificate), node.broker().log());
+      auto made = net::CertificateWatcher::start(node.loop().io(), listener_tls_options(certificate), node.broker().log());
       ASSERT_TRUE(made) << made.error().text;
       tls = *made;
     }
@@ -201,8 +206,8 @@ class SocketTest : public testing::TestWithParam<bool> {
     amqp::ConnectionOpen open;
     open.virtual_host = "/";
     send(std::string(amqp::kProtocolHeader) + amqp::encode_frame(0, start) +
-         amqp::encode_frame(0, amqp::ConnectionTuneOk{2047, 131072, 0}) +
-         amqp::encode_frame(0, open) + amqp::encode_frame(1, amqp::ChannelOpen{}));
+         amqp::encode_frame(0, amqp::ConnectionTuneOk{2047, 131072, 0}) + amqp::encode_frame(0, open) +
+         amqp::encode_frame(1, amqp::ChannelOpen{}));
     until([this] { return count<amqp::ChannelOpenOk>() == 1; });
     client.got.clear();
   }
@@ -218,8 +223,7 @@ class SocketTest : public testing::TestWithParam<bool> {
   }
   std::size_t unread_sessions() const {
     std::size_t unread = 0;
-    for (const auto& [key, session] : shared.sessions)
-      unread += session->unread_bytes() != 0 ? 1U : 0U;
+    for (const auto& [key, session] : shared.sessions) unread += session->unread_bytes() != 0 ? 1U : 0U;
     return unread;
   }
   std::uint64_t ready(const char* queue) {
@@ -231,11 +235,9 @@ class SocketTest : public testing::TestWithParam<bool> {
   storage::FaultyStore store{memory};
   StoreNode node{store};
   SocketShared shared{node.loop(), node.broker(), {}};
-  ClientProtocol amqp091{
-      "amqp", "AMQP 0-9-1", "", {}, [this](broker::SessionDriver& driver, broker::PeerInfo peer) {
-        return std::make_unique<broker::Session>(node.broker(), driver, std::move(peer),
-                                                 amqp::ConnectionLimits{});
-      }};
+  ClientProtocol amqp091{"amqp", "AMQP 0-9-1", "", {}, [this](broker::SessionDriver& driver, broker::PeerInfo peer) {
+    return std::make_unique<broker::Session>(node.broker(), driver, std::move(peer), amqp::ConnectionLimits{});
+  }};
   config::TlsSettings certificate;
   std::shared_ptr<net::CertificateWatcher> tls;
   std::unique_ptr<Listener> listener;
@@ -257,14 +259,12 @@ TEST_P(SocketTest, LogsInAndSaysGoodbye) {
 
 TEST_P(SocketTest, AnotherSocketPassesACrowdOfReadyClients) {
   log_in_crowd(2 * (net::SocketRound::kSocketsMax + net::SocketRound::kSocketsMin));
-  for (Client& other : crowd)
-    ASSERT_NE(other.write(amqp::encode_frame(2, amqp::ChannelOpen{})), 0U);
+  for (Client& other : crowd) ASSERT_NE(other.write(amqp::encode_frame(2, amqp::ChannelOpen{})), 0U);
   while (unread_sessions() < crowd.size()) std::this_thread::yield();
   net::Socket peer(node.loop().io());
   ASSERT_TRUE(net::adopt(peer, std::exchange(client.fd, -1)));
   std::size_t passed = 0;
-  peer.async_wait(net::Socket::wait_write,
-                  [&](boost::system::error_code) { passed = unread_sessions(); });
+  peer.async_wait(net::Socket::wait_write, [&](boost::system::error_code) { passed = unread_sessions(); });
   node.settle();
   EXPECT_GE(passed, net::SocketRound::kSocketsMin);
   EXPECT_EQ(unread_sessions(), 0U);
@@ -296,8 +296,7 @@ TEST_P(SocketTest, FramesCutAnywhereArriveWhole) {
   std::string bytes;
   constexpr int kMessages = 400;
   for (int i = 0; i < kMessages; ++i)
-    bytes += Say::publish_frame(
-        1, Pub{"", "q", std::string(static_cast<std::size_t>(i) * 7 % 900, 'x'), false, false});
+    bytes += Say::publish_frame(1, Pub{"", "q", std::string(static_cast<std::size_t>(i) * 7 % 900, 'x'), false, false});
   // Pieces that leave part of a frame behind every read.
   send(bytes, 997);
   until([&] { return ready("q") == kMessages; });
@@ -307,11 +306,9 @@ TEST_P(SocketTest, FramesCutAnywhereArriveWhole) {
 TEST_P(SocketTest, NoReadTakesMoreThanWasSet) {
   shared.read_max = 4'096;
   log_in();
-  send(Say::declare_frame(1, "q") +
-       Say::publish_frame(1, Pub{"", "q", std::string(1 << 20, 'x'), false, false}));
+  send(Say::declare_frame(1, "q") + Say::publish_frame(1, Pub{"", "q", std::string(1 << 20, 'x'), false, false}));
   until([&] { return ready("q") == 1; });
-  const broker::SessionTraffic& traffic =
-      shared.sessions.begin()->first->session()->client().traffic();
+  const broker::SessionTraffic& traffic = shared.sessions.begin()->first->session()->client().traffic();
   EXPECT_GT(traffic.recv_oct, 1U << 20);
   EXPECT_LE(traffic.recv_oct, traffic.recv_cnt * 4'096);
 }
@@ -363,8 +360,7 @@ TEST_P(SocketTest, AChannelThatWaitsIsReadAgain) {
     bytes += Say::publish_frame(1, Pub{"", "q", std::string(50'000, 'x'), false, false});
   bytes += Say::declare_frame(1, "r");
   unsent = bytes;
-  for (int i = 0; i < 200;
-       ++i) {  // the disc is slow: the declare waits, and what is behind it piles up
+  for (int i = 0; i < 200; ++i) {  // the disc is slow: the declare waits, and what is behind it piles up
     node.run();
     if (!unsent.empty()) unsent.erase(0, client.write(unsent));
   }
@@ -394,16 +390,14 @@ TEST_P(SocketTest, WhoDoesNotSpeakTheProtocolIsShownTheDoor) {
 
 TEST_P(SocketTest, ARefusedPeerHoldsLittleAndIsReadOnWhenItReads) {
   const std::string response("\0guest\0wrong", 12);
-  const std::string properties =
-      amqp::test::Client::capable({"authentication_failure_close"}).encode();
+  const std::string properties = amqp::test::Client::capable({"authentication_failure_close"}).encode();
   amqp::ConnectionStartOk start;
   start.client_properties.pairs = properties;
   start.mechanism = "PLAIN";
   start.response.text = response;
   unsent = std::string(amqp::kProtocolHeader) + amqp::encode_frame(0, start);
   constexpr std::size_t kCloses = 100'000;
-  for (std::size_t i = 0; i < kCloses; ++i)
-    unsent += amqp::encode_frame(0, amqp::ConnectionClose{});
+  for (std::size_t i = 0; i < kCloses; ++i) unsent += amqp::encode_frame(0, amqp::ConnectionClose{});
   std::size_t most = 0;
   for (int i = 0; i < 2'000; ++i) {  // it writes, and does not read
     unsent.erase(0, client.write(std::string_view(unsent).substr(0, 64 << 10)));

@@ -32,6 +32,9 @@ class StoreNode final : private NodeShell, private Scheduler {
     const config::MemoryLimits memory{kMemoryBytes,
                                       config::memory_watermark(settings_.alarms, kMemoryBytes)};
     identity_.incarnation = ++incarnations()[&store];
+    // The pipes need a network to learn the incarnation, by which the queues tell the publishes of
+    // this life from repetitions.
+    identity_.queues = &network_;
     identity_.protection = config::make_protection_settings(config::Config());
     identity_.introduction = {metadata::PutCluster{{std::string(16, 'c'), "test", {}}}};
     core_ = std::make_unique<NodeCore>(
@@ -92,11 +95,16 @@ class StoreNode final : private NodeShell, private Scheduler {
     for (int i = 0; i < 50; ++i) {
       run();
       if (committer_.pending() == 0) core_->stack().flush_lazy();
+      run();  // A Raft group writes in the next turn.
       if (committer_.pending() == 0) return;
       commit();
     }
   }
-  void checkpoint_all() { journal().write_checkpoints(); }
+  void checkpoint_all() { 
+    journal().write_checkpoints();
+    core_->group().replica().write_checkpoints([] {});
+    want_turn();
+  }
 
   broker::Broker& broker() { return core_->broker(); }
   queue_logs::Journal& journal() { return core_->stack().journal(); }
@@ -154,6 +162,10 @@ class StoreNode final : private NodeShell, private Scheduler {
     return all;
   }
 
+  struct NoPeers final : replica::Transport {
+    void send(raft::NodeId, std::string) override {}
+    std::size_t unsent_bytes(raft::NodeId) const override { return 0; }
+  } network_;
   Loop loop_;
   ManualClock clock_;
   Prng prng_{1};

@@ -349,12 +349,21 @@ TEST_F(BehindLongSettlementTest, AStompMessageArrivesWhileAReceiptIsDue) {
   EXPECT_EQ(ready("q"), kDeliveries);
 }
 
+// An atomic commit waits for the disc, and so do the frames behind it.
 TEST_F(BehindLongSettlementTest, AStompMessageArrivesAfterACommit) {
+  const std::string ack = stomp_frame("ACK\ntransaction:t\nid:" + hold_in_stomp());
+  send_raw(stomp_frame("BEGIN\ntransaction:t") + ack + stomp_frame("COMMIT\ntransaction:t") +
+           result);
+  sync();
+  EXPECT_EQ(ready("results"), 1U);
+  EXPECT_EQ(ready("q") + unacked("q"), 0U);
+}
+
+TEST_F(BehindLongSettlementTest, AStompCommitIsCarriedOutAfterItsConnectionHasFailed) {
   send_and_vanish({stomp_frame("BEGIN\ntransaction:t"),
                    stomp_frame("ACK\ntransaction:t\nid:" + hold_in_stomp()),
-                   stomp_frame("COMMIT\ntransaction:t"), result});
-  EXPECT_EQ(ready("results"), 1U);
-  EXPECT_EQ(ready("q"), 0U);
+                   stomp_frame("COMMIT\ntransaction:t")});
+  EXPECT_EQ(ready("q") + unacked("q"), 0U);
 }
 
 TEST_F(BehindLongSettlementTest, AnAmqp10DispositionCountsAndIsAnsweredInOrder) {
@@ -566,7 +575,8 @@ class LongCommitTest : public ClosingSessionTest {
 };
 
 TEST_F(LongCommitTest, TheAnswerFollowsAllSlicesAndTheNextCommitWorks) {
-  sync();
+  sync();                                  // the commit
+  sync();                                  // its returns
   EXPECT_EQ(worker.receive().size(), 2U);  // The other frame is the requeued message.
   EXPECT_EQ(unacked("q"), 2U);
   ack(worker, 0, true);

@@ -2,14 +2,14 @@
 
 #include "node/broker/definitions/definitions.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
+#include "base/prng.h"
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
-#include <set>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
 
-#include "base/prng.h"
+#include <set>
 
 namespace warren::broker {
 namespace {
@@ -42,8 +42,8 @@ void must_apply(metadata::Catalogue& catalogue, const std::vector<metadata::Comm
   }
 }
 
-metadata::Catalogue imported(std::string_view text, const ImportOptions& options = with_random()) {
-  metadata::Catalogue catalogue;
+metadata::Catalogue imported(std::string_view text, const ImportOptions& options = with_random(),
+                             metadata::Catalogue catalogue = {}) {
   auto commands = import_definitions(text, catalogue, options);
   if (!commands) {
     ADD_FAILURE() << commands.error().text;
@@ -71,8 +71,7 @@ TEST(Definitions, POL08_objects_exported_as_lists_of_pairs) {
   EXPECT_EQ(catalogue.find_vhost("/")->def.limits.at("max-queues"), 500);
   EXPECT_EQ(catalogue.find_vhost("/")->operator_policies.at("op").definition,
             R"({"max-length":50,"message-ttl":5})");
-  EXPECT_NE(refusal(R"({"vhosts": [{"name": "v", "limits": [["max-queues"]]}]})")
-                .find("'limits' is not an object"),
+  EXPECT_NE(refusal(R"({"vhosts": [{"name": "v", "limits": [["max-queues"]]}]})").find("'limits' is not an object"),
             std::string::npos);
 }
 
@@ -153,8 +152,7 @@ TEST(Definitions, POL07_names_of_any_bytes_arrive_whole) {
 TEST(Definitions, POL07_what_refers_to_a_name_of_any_bytes_arrives_too) {
   // As text, each of these bytes becomes three: too long for a name.
   const std::string odd(120, '\xff');
-  std::string document =
-      R"({"users":[{"name":"ODD","password_hash":"","tags":""}],"vhosts":[{"name":"ODD"}],
+  std::string document = R"({"users":[{"name":"ODD","password_hash":"","tags":""}],"vhosts":[{"name":"ODD"}],
     "permissions":[{"user":"ODD","vhost":"ODD","configure":"","write":"","read":".*"}],
     "topic_permissions":[{"user":"ODD","vhost":"ODD","exchange":"ODD","write":"","read":".*"}],
     "parameters":[{"vhost":"ODD","component":"vhost-limits","name":"limits","value":{"max-queues":3}},
@@ -162,8 +160,7 @@ TEST(Definitions, POL07_what_refers_to_a_name_of_any_bytes_arrives_too) {
     "global_parameters":[{"name":"ODD","value":1}],
     "policies":[{"vhost":"ODD","name":"ODD","pattern":".","definition":{"max-length":2}}],
     "queues":[{"vhost":"ODD","name":"q"}]})";
-  for (std::size_t at = 0; (at = document.find("ODD", at)) != std::string::npos;)
-    document.replace(at, 3, odd);
+  for (std::size_t at = 0; (at = document.find("ODD", at)) != std::string::npos;) document.replace(at, 3, odd);
   const std::string text = export_definitions(imported(document), {});
   const metadata::Catalogue again = imported(text);
   ASSERT_NE(again.find_vhost(odd), nullptr);
@@ -199,9 +196,10 @@ TEST(Definitions, POL07_round_trip_is_idempotent) {
 TEST(Definitions, POL08_keys) {
   const auto document =
       boost::json::parse(export_definitions(imported(real_export()), {})).as_object();
-  for (const char* key : {"rabbit_version", "rabbitmq_version", "product_name", "product_version",
-                          "users", "vhosts", "permissions", "topic_permissions", "parameters",
-                          "global_parameters", "policies", "queues", "exchanges", "bindings"})
+  for (const char* key :
+       {"rabbit_version", "rabbitmq_version", "product_name", "product_version", "users", "vhosts",
+        "permissions", "topic_permissions", "parameters", "global_parameters", "policies", "queues",
+        "exchanges", "bindings"})
     EXPECT_TRUE(document.contains(key)) << key;
 }
 
@@ -228,21 +226,15 @@ TEST(Definitions, POL07_bindings_that_are_left_out_are_named) {
   options.left_out = std::make_shared<std::vector<std::string>>();
   std::string bindings;
   for (int n = 0; n < 30; ++n)
-    bindings +=
-        R"(, {"source": "internal", "vhost": "/", "destination": "a)" + std::to_string(n) + R"("})";
-  const auto commands =
-      import_definitions(R"({"vhosts": [{"name": "/"}], "queues": [{"name": "a", "vhost": "/"}],
-    "bindings": [{"source": "amq.direct", "vhost": "/", "destination": "gone"})" +
-                             bindings + "]}",
-                         {}, options);
+    bindings += R"(, {"source": "internal", "vhost": "/", "destination": "a)" + std::to_string(n) + R"("})";
+  const auto commands = import_definitions(R"({"vhosts": [{"name": "/"}], "queues": [{"name": "a", "vhost": "/"}],
+    "bindings": [{"source": "amq.direct", "vhost": "/", "destination": "gone"})" + bindings + "]}", {}, options);
   ASSERT_TRUE(commands);
   ASSERT_EQ(options.left_out->size(), 21u);
   EXPECT_EQ(options.left_out->at(0),
-            "binding from exchange 'amq.direct' to 'gone' in vhost '/' was left out: there is no "
-            "such destination");
+            "binding from exchange 'amq.direct' to 'gone' in vhost '/' was left out: there is no such destination");
   EXPECT_EQ(options.left_out->at(1),
-            "binding from exchange 'internal' to 'a0' in vhost '/' was left out: there is no such "
-            "source");
+            "binding from exchange 'internal' to 'a0' in vhost '/' was left out: there is no such source");
   EXPECT_EQ(options.left_out->back(), "more bindings were left out");
 }
 
@@ -318,6 +310,8 @@ TEST(Definitions, POL08_old_exports) {
 }
 
 TEST(Definitions, POL08_exports_of_4x) {
+  metadata::Catalogue founded;
+  must_apply(founded, {metadata::PutCluster{{std::string(16, 'c'), "own", {"compat_level"}}}});
   const metadata::Catalogue catalogue = imported(R"({
     "rabbitmq_version": "4.1.0", "rabbit_version": "4.1.0", "product_name": "RabbitMQ",
     "rabbitmq_definition_format": "cluster", "original_cluster_name": "rabbit@a",
@@ -339,7 +333,9 @@ TEST(Definitions, POL08_exports_of_4x) {
                 "type": "classic", "arguments": {}},
                {"name": "e", "vhost": "/", "durable": true, "auto_delete": false,
                 "arguments": {}}],
-    "exchanges": [], "bindings": []})");
+    "exchanges": [], "bindings": []})", with_random(), founded);
+  EXPECT_EQ(catalogue.cluster().level, metadata::CompatLevel::v4_2);
+  ASSERT_NE(catalogue.find_vhost("/"), nullptr);
   EXPECT_EQ(catalogue.find_vhost("/")->def.description, "Default");
   EXPECT_TRUE(catalogue.find_vhost("/")->def.protected_from_deletion);
   EXPECT_EQ(catalogue.find_queue("/", "c")->type, metadata::QueueType::classic);
@@ -347,7 +343,7 @@ TEST(Definitions, POL08_exports_of_4x) {
   EXPECT_EQ(catalogue.find_queue("/", "e")->type, metadata::QueueType::quorum);
   EXPECT_EQ(catalogue.parameters().size(), 1u);
   const std::string text = export_definitions(catalogue, {});
-  EXPECT_EQ(export_definitions(imported(text), {}), text);
+  EXPECT_EQ(export_definitions(imported(text, with_random(), founded), {}), text);
 }
 
 TEST(Definitions, plain_passwords_are_hashed_and_kept_when_they_are_the_same) {
@@ -367,8 +363,8 @@ TEST(Definitions, what_exists_is_left_or_merged) {
     "vhosts": [{"name":"/","description":"kept","limits":{"max-queues":5}}],
     "queues": [{"name":"q","vhost":"/","durable":true}]})");
   const auto commands = import_definitions(
-      R"({"vhosts":[{"name":"/"}],"queues":[{"name":"q","vhost":"/","durable":false}]})", catalogue,
-      with_random());
+      R"({"vhosts":[{"name":"/"}],"queues":[{"name":"q","vhost":"/","durable":false}]})",
+      catalogue, with_random());
   ASSERT_TRUE(commands);
   EXPECT_TRUE(commands->empty());
 }
@@ -456,15 +452,13 @@ TEST(Parameters, POL10_limits_and_policies_are_parameters) {
   EXPECT_EQ(put("no-such", "n", R"({"a":1})"), "component no-such not found");
   EXPECT_THAT(put("shovel", "n", "{"), HasSubstr("not JSON"));
   EXPECT_THAT(put("shovel", "n", "5"), HasSubstr("JSON object"));
-  EXPECT_THAT(put("shovel", "n", R"({"src-uri":"amqp://"})"),
-              HasSubstr("Must specify 'src-exchange' or 'src-queue'"));
+  EXPECT_THAT(put("shovel", "n", R"({"src-uri":"amqp://"})"), HasSubstr("Must specify 'src-exchange' or 'src-queue'"));
   EXPECT_TRUE(listed_parameters(catalogue).empty());
 }
 
 /// RabbitMQ's parsers pass over the same things.
 TEST(Definitions, POL08_files_as_people_write_them) {
-  const metadata::Catalogue catalogue =
-      imported("\xEF\xBB\xBF{ // from Windows\n\"vhosts\": [{\"name\": \"a\\d\",},],\n}");
+  const metadata::Catalogue catalogue = imported("\xEF\xBB\xBF{ // from Windows\n\"vhosts\": [{\"name\": \"a\\d\",},],\n}");
   EXPECT_NE(catalogue.find_vhost("a\\d"), nullptr);
   EXPECT_THAT(refusal("{\n  \"vhosts\": [}\n}"), HasSubstr("line 2, column"));
 }

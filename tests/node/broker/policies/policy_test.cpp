@@ -49,23 +49,22 @@ QueueDef queue_with(const char* argument, Value value, QueueType type = QueueTyp
 }
 
 TEST(Policy, POL03_POL05_definitions_a_real_broker_took) {
-  for (
-      const char* good :
-      {R"({"message-ttl":0})", R"({"message-ttl":315360000001})", R"({"expires":1})",
-       R"({"max-length":0})", R"({"overflow":"reject-publish-dlx"})",
-       R"({"dead-letter-exchange":""})", R"({"dead-letter-routing-key":"k"})",
-       R"({"dead-letter-strategy":"at-least-once"})", R"({"delivery-limit":3})",
-       R"({"queue-mode":"lazy"})", R"({"queue-version":1})", R"({"ha-mode":"all"})",
-       R"({"ha-mode":"exactly","ha-params":2})", R"({"ha-mode":"nodes","ha-params":["a"]})",
-       R"({"ha-mode":"all","ha-sync-mode":"automatic"})",
-       R"({"ha-mode":"all","ha-promote-on-shutdown":"always","ha-promote-on-failure":"when-synced"})",
-       R"({"alternate-exchange":"x"})", R"({"queue-leader-locator":"balanced"})",
-       R"({"queue-master-locator":"min-masters"})", R"({"federation-upstream-set":"all"})",
-       R"({"federation-upstream":"x"})", R"({"max-age":"1h"})", R"({"max-in-memory-length":1})",
-       R"({"stream-max-segment-size-bytes":1})", R"({"initial-cluster-size":1})",
-       // newer releases, and ours
-       R"({"consumer-timeout":1})", R"({"target-group-size":3})", R"({"delivery-limit":-1})",
-       R"({"replicas":3})", R"({"confirm-after":"all-disc"})"}) {
+  for (const char* good :
+       {R"({"message-ttl":0})", R"({"message-ttl":315360000001})", R"({"expires":1})",
+        R"({"max-length":0})", R"({"overflow":"reject-publish-dlx"})",
+        R"({"dead-letter-exchange":""})", R"({"dead-letter-routing-key":"k"})",
+        R"({"dead-letter-strategy":"at-least-once"})", R"({"delivery-limit":3})",
+        R"({"queue-mode":"lazy"})", R"({"queue-version":1})", R"({"ha-mode":"all"})",
+        R"({"ha-mode":"exactly","ha-params":2})", R"({"ha-mode":"nodes","ha-params":["a"]})",
+        R"({"ha-mode":"all","ha-sync-mode":"automatic"})",
+        R"({"ha-mode":"all","ha-promote-on-shutdown":"always","ha-promote-on-failure":"when-synced"})",
+        R"({"alternate-exchange":"x"})", R"({"queue-leader-locator":"balanced"})",
+        R"({"queue-master-locator":"min-masters"})", R"({"federation-upstream-set":"all"})",
+        R"({"federation-upstream":"x"})", R"({"max-age":"1h"})", R"({"max-in-memory-length":1})",
+        R"({"stream-max-segment-size-bytes":1})", R"({"initial-cluster-size":1})",
+        // newer releases, and ours
+        R"({"consumer-timeout":1})", R"({"target-group-size":3})", R"({"delivery-limit":-1})",
+        R"({"replicas":3})", R"({"confirm-after":"all-disc"})"}) {
     auto ok = parse_policy_definition(good, false);
     EXPECT_TRUE(ok) << good << ": " << ok.error().text;
   }
@@ -139,14 +138,17 @@ TEST(Policy, POL01_one_applies_the_highest_that_fits) {
   vhost.operator_policies["op"] = op("op", R"({"max-length":9})", -5);
   EXPECT_EQ(choose_policies(vhost, queue("q1")).policy->name, "a-tie");
   EXPECT_EQ(choose_policies(vhost, queue("other")).policy->name, "low");
-  EXPECT_EQ(choose_policies(vhost, queue("q1", QueueType::quorum)).policy->name, "quorum");
+  EXPECT_EQ(choose_policies(vhost, queue("q1", QueueType::quorum)).policy->name,
+            "quorum");
   EXPECT_EQ(choose_policies(vhost, queue("q1")).operator_policy->name, "op");
   metadata::ExchangeDef exchange;
   exchange.name = "q1";
   EXPECT_EQ(choose_policies(vhost, exchange).policy->name, "exchanges");
-  EXPECT_EQ(effective_alternate_exchange(exchange, choose_policies(vhost, exchange)), "x");
+  EXPECT_EQ(effective_alternate_exchange(exchange, choose_policies(vhost, exchange)),
+            "x");
   exchange.arguments.set("alternate-exchange", "own");
-  EXPECT_EQ(effective_alternate_exchange(exchange, choose_policies(vhost, exchange)), "own");
+  EXPECT_EQ(effective_alternate_exchange(exchange, choose_policies(vhost, exchange)),
+            "own");
 }
 
 TEST(Policy, POL03_a_key_unknown_to_the_queue_type_keeps_the_policy_off) {
@@ -208,8 +210,8 @@ TEST(Settings, without_anything) {
 }
 
 TEST(Settings, POL04_numeric_limits_the_lower) {
-  const PolicyDef p =
-      policy("p", R"({"message-ttl":50,"expires":60,"max-length":70,"max-length-bytes":80})");
+  const PolicyDef p = policy(
+      "p", R"({"message-ttl":50,"expires":60,"max-length":70,"max-length-bytes":80})");
   QueueDef def = queue("q");
   def.arguments.set("x-message-ttl", std::int32_t{10});
   def.arguments.set("x-expires", std::int64_t{1000});
@@ -224,12 +226,10 @@ TEST(Settings, POL04_numeric_limits_the_lower) {
   EXPECT_EQ(effective_settings(def, nullptr, &operators).message_ttl_ms, 5);
   const PolicyDef huge = policy("p", R"({"message-ttl":999999999999999})");
   EXPECT_EQ(effective_settings(queue("q"), &huge, nullptr).message_ttl_ms, 315360000000);
-  for (const char* definition :
-       {R"({"expires":315360000001})", R"({"expires":9223372036854775807})",
-        R"({"expires":18446744073709551615})"}) {
+  for (const char* definition : {R"({"expires":315360000001})", R"({"expires":9223372036854775807})",
+                                 R"({"expires":18446744073709551615})"}) {
     const PolicyDef forever = policy("p", definition);
-    EXPECT_EQ(effective_settings(queue("q"), &forever, nullptr).expires_ms, 315360000000)
-        << definition;
+    EXPECT_EQ(effective_settings(queue("q"), &forever, nullptr).expires_ms, 315360000000) << definition;
   }
 }
 
@@ -270,14 +270,11 @@ TEST(Settings, QUE16_QUE18_priority_and_single_active_consumer) {
 TEST(Settings, QUE23_returned_messages_wait_when_type_and_minimum_say_so) {
   const auto with = [](const char* definition, QueueType type = QueueType::quorum) {
     const PolicyDef p = policy("p", definition);
-    return effective_settings(queue_with("x-delayed-retry-max", std::int32_t{5'000}, type), &p,
-                              nullptr)
-        .retry;
+    return effective_settings(queue_with("x-delayed-retry-max", std::int32_t{5'000}, type), &p, nullptr).retry;
   };
   const RetryWait wait{1'000, 5'000};
   EXPECT_EQ(with(R"({"delayed-retry-type":"all","delayed-retry-min":1000})"), wait);
-  EXPECT_EQ(with(R"({"delayed-retry-type":"failed","delayed-retry-min":1000})", QueueType::classic),
-            wait);
+  EXPECT_EQ(with(R"({"delayed-retry-type":"failed","delayed-retry-min":1000})", QueueType::classic), wait);
   EXPECT_EQ(with(R"({"delayed-retry-type":"disabled","delayed-retry-min":1000})"), std::nullopt);
   EXPECT_EQ(with(R"({"delayed-retry-min":1000})"), std::nullopt);
   EXPECT_EQ(with(R"({"delayed-retry-type":"all"})"), std::nullopt);
@@ -348,8 +345,9 @@ TEST(Copies, old_and_new_words) {
     EXPECT_EQ(queue_locator(queue_with("x-queue-leader-locator", word, QueueType::quorum), {}),
               "balanced");
   EXPECT_EQ(wishes(R"({"confirm-after":"leader"})").confirm_after, "leader");
-  EXPECT_EQ(effective_copies(
-                queue_with("x-quorum-initial-group-size", std::int32_t{5}, QueueType::quorum), {})
+  EXPECT_EQ(effective_copies(queue_with("x-quorum-initial-group-size", std::int32_t{5},
+                                        QueueType::quorum),
+                             {})
                 .copies,
             5);
 }

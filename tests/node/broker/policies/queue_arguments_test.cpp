@@ -1,13 +1,12 @@
 // Declares against what a real broker answered; row ids are those of the acceptance list.
 
 #include "node/broker/policies/queue_arguments.h"
+#include "node/queues/stream/stream_start.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdlib>
 #include <sstream>
-
-#include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
 namespace {
@@ -58,14 +57,11 @@ TEST(QueueArguments, QUE09_to_QUE29_every_type_and_value) {
     SCOPED_TRACE(line);
     const auto space = line.find(' '), equal = line.find('='), arrow = line.find(" => ");
     ASSERT_NE(arrow, line.npos);
-    const std::string type = line.substr(0, space),
-                      argument = line.substr(space + 1, equal - space - 1);
+    const std::string type = line.substr(0, space), argument = line.substr(space + 1, equal - space - 1);
     std::string expected = line.substr(arrow + 4);
     // Classic queues take this argument here, so its value is checked as for a quorum queue.
     if (line.starts_with("classic x-dead-letter-strategy=-1 "))
-      expected =
-          "invalid arg 'x-dead-letter-strategy' for queue 'q' in vhost '/': "
-          "{unacceptable_type,signedint}";
+      expected = "invalid arg 'x-dead-letter-strategy' for queue 'q' in vhost '/': {unacceptable_type,signedint}";
     QueueDef def = durable(QueueType::classic);
     if (argument != "x-queue-type") def.arguments.set("x-queue-type", type);
     if (argument == "x-dead-letter-routing-key" && type != "stream")
@@ -160,8 +156,8 @@ TEST(QueueArguments, ranges_at_their_ends) {
   EXPECT_FALSE(declare(stream));
   EXPECT_EQ(parse_max_age_ms("1Y"), 365LL * 86400 * 1000);
   EXPECT_EQ(parse_max_age_ms("15m"), 15LL * 60 * 1000);
-  for (const char* bad :
-       {"", "h", "0s", "1W", "15mm", "-1h", "1 h", "99999999999999999999Y", "9223372036854775807Y"})
+  for (const char* bad : {"", "h", "0s", "1W", "15mm", "-1h", "1 h", "99999999999999999999Y",
+                          "9223372036854775807Y"})
     EXPECT_EQ(parse_max_age_ms(bad), std::nullopt) << bad;
 }
 

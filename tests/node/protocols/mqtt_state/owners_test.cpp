@@ -115,6 +115,9 @@ TEST_F(OwnersTest, ManyQueuesAreForgottenAndAnnouncedAgain) {
   constexpr int kQueues = 200;
   for (int n = 0; n < kQueues; ++n) subscribe(2, std::to_string(n), 1 + n);
   cut(2, 3);
+  run(defaults::kNetTicktimeS * 1000 / 2);
+  ASSERT_EQ(home(3, "0"), 2U) << "the member may return";
+  run(defaults::kNetTicktimeS * 1000);
   for (int n = 0; n < kQueues; ++n) ASSERT_EQ(home(3, std::to_string(n)), 0U) << n;
   mend(2, 3);
   for (int n = 0; n < kQueues; ++n) ASSERT_EQ(home(3, std::to_string(n)), 2U) << n;
