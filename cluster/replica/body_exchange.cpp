@@ -62,8 +62,7 @@ void BodyExchange::tick() {
 // ---- sending ------------------------------------------------------------------------------------
 
 std::shared_ptr<storage::BodyCache> bodies_to_send(const BodyExchange* exchange) {
-  const bool names =
-      exchange != nullptr && exchange->cache_->source() != nullptr && exchange->links_.may_send();
+  const bool names = exchange != nullptr && exchange->cache_->source() != nullptr;
   return names ? exchange->cache_ : nullptr;
 }
 

@@ -31,8 +31,6 @@ class ReplicaNode;
 class BodyExchange {
  public:
   struct Links {
-    /// Whether all nodes understand envelopes.
-    std::function<bool()> may_send;
     /// Returns the 32 bytes of the SHA-256. Any thread may call it.
     std::function<std::string(std::string_view)> sha256;
   };

@@ -34,14 +34,10 @@ class CopyRepair {
     const storage::Scrub* scrub{nullptr};
     /// Whether the node can go on while this group's copy is out of service.
     std::function<bool(storage::GroupUid)> is_dispensable;
-    /// Whether all nodes understand repair frames.
-    std::function<bool()> may_ask;
     /// Nodes that should have a copy. A damaged log may have lost the newest membership.
     std::function<std::vector<raft::NodeId>(storage::GroupUid)> holders;
     /// A name of the group for the log.
     std::function<std::string(storage::GroupUid)> name;
-    /// Whether the groups' records may hold raft::TermStarts. An empty function forbids it.
-    std::function<bool()> may_store_terms{};
   };
   struct Counts {
     std::uint64_t entries_repaired{0};
@@ -78,7 +74,6 @@ class CopyRepair {
 
   // ---- for the node and its groups
   Result<void> load();
-  bool may_store_terms() const { return links_.may_store_terms && links_.may_store_terms(); }
   /// Takes charge of a group that could not be opened. Errors: `why`, if the node cannot continue.
   Result<void> hold(storage::GroupUid uid, const GroupRecord& record,
                     std::unique_ptr<StateMachine> machine, const Error& why);

@@ -111,7 +111,6 @@ void CopyRepair::ask(GroupUid uid, DamagedCopy& copy, Millis now) {
     }
     request.indexes.push_back((at++)->first);
   }
-  if (!links_.may_ask()) return;
   // A plain request usually suffices, and an anchor makes the members send the entries again.
   const auto anchored = copy.closed && now - copy.since_ms >= kAnchorAfterMs
                             ? anchored_requests(copy.closed->survey, request.indexes)

@@ -32,7 +32,7 @@ struct FrameHead {
 struct Heartbeat {
   Millis sent_ms{0};  ///< the sender's steady clock
   std::uint64_t led_digest{0};
-  std::uint32_t disc_ms{0};  ///< the sender's longest sync of late. The first release takes only 0
+  std::uint32_t disc_ms{0};  ///< the sender's longest sync of late
   bool operator==(const Heartbeat&) const = default;
 };
 /// The same back, with the digest of the groups in which the answerer follows the asker.

@@ -260,11 +260,10 @@ void Group::submit(raft::Write& write, Turn& turn) {
     record_.terms.truncate(*write.truncate_from);
     last_written_ = std::min(last_written_, *write.truncate_from - 1);
   }
-  const bool stores_terms = !record_.terms.empty() || (context_.repair != nullptr && context_.repair->may_store_terms());
   std::uint64_t bytes = 0;
   for (raft::Entry& entry : write.append) {
     put_entry(turn.batch, record_.log_uid, entry);
-    if (stores_terms) record_.terms.append(entry.index, entry.term);
+    record_.terms.append(entry.index, entry.term);
     kept_.appended(entry);
     last_written_ = entry.index;
     bytes += entry.bytes();

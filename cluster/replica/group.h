@@ -57,7 +57,6 @@ struct GroupOptions {
   Millis transfer_give_up_ms{10'000};
   Millis transfer_silence_ms{1'000};  ///< who says nothing for this long holds no memory meanwhile
   Millis read_retry_ms{250};  ///< an answer to a read may be lost with its stream: ask again
-  bool partial_snapshots{false};  ///< snapshots leave out the entries that the member has; all nodes must support it
 };
 
 /// What the groups of a node share. Owner: the node.

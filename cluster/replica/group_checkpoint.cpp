@@ -119,7 +119,7 @@ bool Group::want_checkpoint() {
 
 void Group::begin_transfer(raft::NodeId to, Millis now) {
   const raft::Progress* progress = core_->progress(to);
-  const bool is_partial = context_.options.partial_snapshots && progress != nullptr && progress->next() > 1;
+  const bool is_partial = progress != nullptr && progress->next() > 1;
   transfers_.insert_or_assign(to, Transfer{context_.next_ticket++, now, is_partial ? kUnknownEnd : 0});
 }
 

@@ -32,7 +32,7 @@ struct GroupRecord {
   raft::LogBase base;  ///< the rows stand at base.index; the log goes on behind it
   /// What lies under staging_uid: written with each chunk, so that a crash loses none of them.
   std::shared_ptr<const raft::StagedSnapshot> staged;
-  /// Empty until the owner allows it (CopyRepair::Links), because older versions cannot read such a record.
+  /// Empty in the records of releases before 0.8.0, until the next entry is appended.
   raft::TermStarts terms;
   /// A partial snapshot stores its entries beyond the end of the log. While such detached entries exist, these are the
   /// last index of the log and the highest index among them. Otherwise both are 0.

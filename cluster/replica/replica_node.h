@@ -43,8 +43,6 @@ struct ReplicaOptions {
   Millis read_timeout_ms{2'000};
   std::size_t max_unsent_bytes{defaults::kPeerWindow};  ///< to one peer; beyond it entries are dropped and sent again later
   std::size_t max_frame_bytes{4ULL << 20};
-  /// True when all members understand frames with shared bodies; empty = they do not.
-  std::function<bool()> shares_bodies{};
   /// load() ends with Store::floors_loaded(). False when others have floors in the same store.
   bool owns_floors{true};
 };

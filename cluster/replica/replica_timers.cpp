@@ -67,8 +67,7 @@ void ReplicaNode::tick() {
   for (PeerTable::Due& due : peers_.due(now)) {
     Frame frame;
     frame.heartbeat = due.heartbeat;
-    if (peers_.own_disc_ms() != 0 && !transport_.may_be_first_release(due.peer))
-      frame.heartbeat->disc_ms = static_cast<std::uint32_t>(peers_.own_disc_ms());
+    frame.heartbeat->disc_ms = static_cast<std::uint32_t>(peers_.own_disc_ms());
     send(due.peer, std::move(frame));
   }
   pacer_->tick();

@@ -51,7 +51,7 @@ void send_frames(std::span<GroupMessage> mail, FrameOrder::Kind kind, const Repl
   const Transport& transport = transport_of(transports, mail.front().group);
   FrameFiller frame(kind == FrameOrder::Kind::bulk ? std::min(options.max_frame_bytes, kBulkFrameBytes)
                                                    : options.max_frame_bytes);
-  if (mail.size() > 1 && options.shares_bodies && options.shares_bodies()) frame.find_shared(mail);
+  if (mail.size() > 1) frame.find_shared(mail);
   Frame ahead;
   auto flush = [&] {
     if (!frame.empty()) send(to, frame.take(), false, kind);

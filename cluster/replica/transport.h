@@ -51,8 +51,6 @@ class Transport {
   virtual void drop_unsent(raft::NodeId to) { (void)to; }
   /// The transport for the messages of the metadata group. Its frames are not ordered with this one's.
   virtual Transport& for_metadata() { return *this; }
-  /// That node runs the first release, or nobody knows yet.
-  virtual bool may_be_first_release(raft::NodeId) const { return false; }
   /// Bytes accepted by send() and not yet given to the network.
   virtual std::size_t unsent_bytes(raft::NodeId to) const = 0;
 };

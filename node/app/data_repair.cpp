@@ -4,7 +4,6 @@
 
 #include <vector>
 
-#include "cluster/replica/views/rebuilds.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/app/metadata_group.h"
 #include "storage/disc/disc_store.h"
@@ -18,13 +17,9 @@ DataRepair::DataRepair(replica::ReplicaNode& replica, storage::Store& store,
       store_(store),
       scrub_(storage::scrub_of(store)),
       log_budget_(replica::LogBudget::of(replica)),
-      bodies_(replica, {[] { return true; }, transport::sha256}),
+      bodies_(replica, {transport::sha256}),
       copies_(replica, copy_links()),
-      queues_({replica, copies_, loop, log, [&loop] { loop.want_turn(); }}) {
-  storage::share_bodies(store_);
-  storage::order_bodies_by_arrival(store_);
-  replica::Rebuilds(replica_).allow_partial_snapshots();
-}
+      queues_({replica, copies_, loop, log, [&loop] { loop.want_turn(); }}) {}
 
 replica::CopyRepair::Links DataRepair::copy_links() const {
   const auto holders = [this](storage::GroupUid uid) {
@@ -35,9 +30,8 @@ replica::CopyRepair::Links DataRepair::copy_links() const {
     for (const std::uint64_t member : def->leaving) nodes.emplace_back(member);
     return nodes;
   };
-  return {
-      scrub_,  [](storage::GroupUid uid) { return uid != kMetadataGroup; }, [] { return true; },
-      holders, [this](storage::GroupUid uid) { return name_of(uid); },      [] { return true; }};
+  return {scrub_, [](storage::GroupUid uid) { return uid != kMetadataGroup; }, holders,
+          [this](storage::GroupUid uid) { return name_of(uid); }};
 }
 
 void DataRepair::tick() {

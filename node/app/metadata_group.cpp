@@ -14,6 +14,10 @@
 #include "node/queues/references/body_links.h"
 #include "node/queues/references/replica_copies.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
 namespace warren::server {
 
 namespace {
@@ -38,15 +42,13 @@ void apply_sizes(const config::MemorySizes& sizes, replica::ReplicaOptions& opti
   options.group.transfer_bytes = sizes.snapshot_chunks;
 }
 
-/// The failure detector decides when a leader is lost, so this timeout only paces the campaigns of
-/// a group that has none. It does not follow a long `warren.suspect_min`, because publishes, stops
-/// and commands wait only a few seconds for an election. It stays above the lease, which covers the
-/// round trip.
+/// The failure detector decides when a leader is lost, so this timeout only paces the campaigns of a group that has none.
+/// It does not follow a long `warren.suspect_min`, because publishes, stops and commands wait only a few seconds for an
+/// election. It stays above the lease, which covers the round trip.
 Millis election_timeout_ms(const config::ClusterSettings& settings) {
   constexpr Millis kLongEnoughMs = 1'000;
-  return std::min<Millis>(
-      settings.suspect_min_ms,
-      std::max<Millis>(kLongEnoughMs, settings.lease_ms + settings.peer_heartbeat_ms));
+  return std::min<Millis>(settings.suspect_min_ms,
+                          std::max<Millis>(kLongEnoughMs, settings.lease_ms + settings.peer_heartbeat_ms));
 }
 
 replica::ReplicaOptions replica_options(const GroupOptions& options) {
@@ -62,7 +64,6 @@ replica::ReplicaOptions replica_options(const GroupOptions& options) {
   out.raft.election_ms = election_timeout_ms(from);
   out.raft.quorum_ms = 2 * from.suspect_min_ms;
   out.raft.max_append_bytes = static_cast<std::uint64_t>(from.append_bytes);
-  out.shares_bodies = [] { return true; };
   out.raft.quiet = true;
   out.raft.prompt_commit = true;
   out.pacing.holds_elections = true;  // until the broker can serve queues
@@ -88,8 +89,8 @@ bool is_one_of(const metadata::Command& command) {
 /// Commands that add no route and take away no login need not wait for the lease of a failed node.
 bool concerns_leases(const metadata::Command& command) {
   using namespace metadata;
-  return !is_one_of<PutCluster, PutMember, RemoveMember, MarkMember, DropTransient, ChangeReplica,
-                    KeepStream, DeleteQueues, ChangeClientState, NoteFormerUse>(command);
+  return !is_one_of<PutCluster, PutMember, RemoveMember, MarkMember, DropTransient, ChangeReplica, KeepStream,
+                    DeleteQueues, ChangeClientState, NoteFormerUse>(command);
 }
 
 }  // namespace
@@ -110,7 +111,7 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
     return name.empty() ? fmt::format("{:x}", node.value) : name;
   };
   replica::ReplicaOptions replicas = replica_options(options_);
-  replicas.health = {[] { return true; }, options_.cluster_settings.demotion_period_ms,
+  replicas.health = {options_.cluster_settings.demotion_period_ms,
                      options_.processor_ms, [this] { return links_.store.read_ms(); }, name_or_id};
   replica_ = std::make_unique<replica::ReplicaNode>(
       replicas, links_.store, links_.committer, body_links_->replication(), loop, links_.log,
@@ -118,8 +119,7 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
       [&loop] { loop.want_turn(); }, links_.on_failure);
   body_links_->set_copies(std::make_unique<references::ReplicaCopies>(*replica_));
   table_ = std::make_unique<membership::MemberTable>(membership::MemberTable::Links{
-      options_.self, loop, *replica_,
-      [this]() -> const metadata::Catalogue& { return links_.owner.catalogue(); },
+      options_.self, loop, *replica_, [this]() -> const metadata::Catalogue& { return links_.owner.catalogue(); },
       options_.reported, options_.replace_after_ms});
   repair_ = std::make_unique<DataRepair>(*replica_, links_.store, links_.owner, loop, links_.log);
   guard_ = std::make_unique<replica::RollbackGuard>(
@@ -141,18 +141,16 @@ void resize_groups(replica::ReplicaNode& groups, const config::MemorySizes& size
 }
 
 std::unique_ptr<references::BodyLinks> MetadataGroup::make_body_links() {
-  const auto is_enabled = [this] { return links_.pipes != nullptr; };
   // Raft repeats what a lost frame has carried.
-  const auto on_frame = [this](raft::NodeId peer, references::Traffic traffic,
-                               std::shared_ptr<const std::string> frame) {
+  const auto on_frame = [this](raft::NodeId peer, references::Traffic traffic, std::shared_ptr<const std::string> frame) {
     if (stopped_) return;
     if (traffic == references::Traffic::pipes) return links_.on_pipe_frame(peer, frame.get());
     if (frame) on_frame_consensus(peer, std::move(frame));
   };
-  return std::make_unique<references::BodyLinks>(references::BodyLinks::Links{
-      links_.loop, options_.self, options_.incarnation,
-      links_.consensus != nullptr ? *links_.consensus : nowhere_,
-      links_.pipes != nullptr ? *links_.pipes : nowhere_, is_enabled, on_frame});
+  return std::make_unique<references::BodyLinks>(
+      references::BodyLinks::Links{links_.loop, options_.self, options_.incarnation,
+                                   links_.consensus != nullptr ? *links_.consensus : nowhere_,
+                                   links_.pipes != nullptr ? *links_.pipes : nowhere_, on_frame});
 }
 
 std::unique_ptr<metadata::Leases> MetadataGroup::make_leases() {
@@ -163,25 +161,24 @@ std::unique_ptr<metadata::Leases> MetadataGroup::make_leases() {
     return nodes;
   };
   // The loop's cached time would hide a pause of the process.
-  return std::make_unique<metadata::Leases>(
-      options_.self, options_.incarnation,
-      metadata::Leases::Links{
-          links_.loop.exact_clock(), [this] { return core(); },
-          [this](raft::NodeId to, std::string frame) { send(to, std::move(frame)); }, holders,
-          [this](raft::NodeId node) { return fence_.applied_by(node); }});
+  return std::make_unique<metadata::Leases>(options_.self, options_.incarnation, metadata::Leases::Links{
+      links_.loop.exact_clock(), [this] { return core(); },
+      [this](raft::NodeId to, std::string frame) { send(to, std::move(frame)); }, holders,
+      [this](raft::NodeId node) { return fence_.applied_by(node); }});
 }
 
 std::unique_ptr<metadata::Machine> MetadataGroup::make_machine() {
   metadata::MachineHooks hooks;
-  hooks.decided = [this](const metadata::BatchHead& head,
-                         std::vector<metadata::PartResults> results) {
+  hooks.decided = [this](const metadata::BatchHead& head, std::vector<metadata::PartResults> results) {
     proposer_.on_decided(head, std::move(results));
   };
   hooks.skipped_to = [this](std::uint64_t sequence) { proposer_.on_skipped_to(sequence); };
-  hooks.leadership = [this](const replica::Leadership& now) { proposer_.on_leadership(now); };
+  hooks.leadership = [this](const replica::Leadership& now) {
+    proposer_.on_leadership(now);
+  };
   hooks.unreadable = links_.on_failure;
-  auto machine = std::make_unique<metadata::Machine>(links_.owner, options_.self,
-                                                     options_.incarnation, std::move(hooks));
+  auto machine = std::make_unique<metadata::Machine>(links_.owner, options_.self, options_.incarnation,
+                                                     std::move(hooks));
   machine_ = machine.get();
   return machine;
 }
@@ -206,28 +203,24 @@ void MetadataGroup::boot(std::function<void(Result<void>)> done,
   progress_at_ = links_.loop.steady_ms() + kProgressEvery;
   const auto& members = links_.owner.catalogue().members();
   // The checkpoint may be older than the cluster: the state file knows, too.
-  const bool only =
-      options_.alone &&
-      (members.empty() || (members.size() == 1 && members.contains(options_.self.value)));
-  proposer_.submit(
-      {metadata::DropTransient{options_.self.value, only}},
-      [this, done = std::move(done)](std::vector<Result<void>> results) {
-        progress_ = nullptr;
-        if (results.front()) leases_->start();
-        done(std::move(results.front()));
-      },
-      metadata::Deadline::none);
+  const bool only = options_.alone && (members.empty() || (members.size() == 1 && members.contains(options_.self.value)));
+  proposer_.submit({metadata::DropTransient{options_.self.value, only}},
+                   [this, done = std::move(done)](std::vector<Result<void>> results) {
+                     progress_ = nullptr;
+                     if (results.front()) leases_->start();
+                     done(std::move(results.front()));
+                   },
+                   metadata::Deadline::none);
   // The group's timers begin with its first turn; alone there is no need to wait for the clock.
   turn();
   tick();
   arm();
 }
 
-void MetadataGroup::propose(const std::vector<metadata::Command>& commands,
-                            metadata::ProposeDone done, const Requester& requester) {
+void MetadataGroup::propose(const std::vector<metadata::Command>& commands, metadata::ProposeDone done,
+                            const Requester& requester) {
   if (stopped_)
-    return done(std::vector<Result<void>>(commands.size(),
-                                          make_error(Errc::unavailable, "the node is stopping")));
+    return done(std::vector<Result<void>>(commands.size(), make_error(Errc::unavailable, "the node is stopping")));
   if (majority_is_lost())
     return done(std::vector<Result<void>>(
         commands.size(),
@@ -254,18 +247,13 @@ void MetadataGroup::propose(const std::vector<metadata::Command>& commands,
   arm();
 }
 
-/// A deletion is answered when this node has freed its parts. If its client then declares the name
-/// again, that command need not wait in the log, where it would hold up the commands of all other
-/// clients.
-metadata::ProposeDone MetadataGroup::after_sweep(const std::vector<metadata::Command>& commands,
-                                                 metadata::ProposeDone done) {
+/// A deletion is answered when this node has freed its parts. If its client then declares the name again, that command
+/// need not wait in the log, where it would hold up the commands of all other clients.
+metadata::ProposeDone MetadataGroup::after_sweep(const std::vector<metadata::Command>& commands, metadata::ProposeDone done) {
   using namespace metadata;
-  if (commands.empty() || !is_one_of<DeleteVhost, DeleteExchange, DeleteQueue>(commands.back()))
-    return done;
-  return [this, deletion = commands.back(),
-          done = std::move(done)](std::vector<Result<void>> results) {
-    if (stopped_ || !has_remains_of(links_.owner.catalogue(), deletion))
-      return done(std::move(results));
+  if (commands.empty() || !is_one_of<DeleteVhost, DeleteExchange, DeleteQueue>(commands.back())) return done;
+  return [this, deletion = commands.back(), done = std::move(done)](std::vector<Result<void>> results) {
+    if (stopped_ || !has_remains_of(links_.owner.catalogue(), deletion)) return done(std::move(results));
     sweeping_.emplace_back(deletion, [done, results = std::move(results)] { done(results); });
   };
 }
@@ -281,8 +269,7 @@ void MetadataGroup::answer_swept() {
 
 void MetadataGroup::serve() {
   std::vector<raft::NodeId> members;
-  for (const auto& [id, member] : links_.owner.catalogue().members())
-    members.push_back(raft::NodeId(id));
+  for (const auto& [id, member] : links_.owner.catalogue().members()) members.push_back(raft::NodeId(id));
   fence_.serve(members);
 }
 
@@ -290,12 +277,9 @@ bool MetadataGroup::may_be_behind() const { return !stopped_ && !(alone() && lea
 
 void MetadataGroup::catch_up(std::function<void(bool)> done) {
   if (majority_is_lost()) return links_.loop.defer([done = std::move(done)] { done(false); });
-  replica_->read(kMetadataGroup,
-                 [&loop = links_.loop, done = std::move(done)](const Result<raft::Index>& read) {
-                   loop.defer([done, sure = read.has_value()] {
-                     done(sure);
-                   });  // the answer comes inside the group's turn
-                 });
+  replica_->read(kMetadataGroup, [&loop = links_.loop, done = std::move(done)](const Result<raft::Index>& read) {
+    loop.defer([done, sure = read.has_value()] { done(sure); });  // the answer comes inside the group's turn
+  });
   arm();
 }
 
@@ -337,8 +321,7 @@ bool MetadataGroup::alone() const {
 /// A group of one that has nothing to do needs no clock: an idle node sleeps.
 void MetadataGroup::arm() {
   if (ticking_ || stopped_ || !has_group()) return;
-  if (alone() && leads() && proposer_.idle() && leases_->idle() && !replica_->shared().need_clock())
-    return;
+  if (alone() && leads() && proposer_.idle() && leases_->idle() && !replica_->shared().need_clock()) return;
   ticking_ = true;
   links_.loop.after(kTick, [this, alive = std::weak_ptr<char>(alive_)] {
     if (alive.expired()) return;
@@ -358,29 +341,23 @@ void MetadataGroup::tick() {
   if (progress_ && now >= progress_at_) {
     progress_at_ = now + kProgressEvery;
     const std::string who = missing();
-    progress_(who.empty() ? "the disc nodes have not elected a leader yet"
-                          : "no answer from " + who);
+    progress_(who.empty() ? "the disc nodes have not elected a leader yet" : "no answer from " + who);
   }
   links_.loop.want_turn();
 }
 
 Millis MetadataGroup::without_majority_ms() const {
-  return no_majority_since_ == 0
-             ? 0
-             : std::max<Millis>(1, links_.loop.steady_ms() - no_majority_since_);
+  return no_majority_since_ == 0 ? 0 : std::max<Millis>(1, links_.loop.steady_ms() - no_majority_since_);
 }
 
 bool MetadataGroup::outvoted() const {
   return without_majority_ms() >= options_.cluster_settings.suspect_max_ms &&
-         membership::is_outvoted(config(), [this](raft::NodeId node) {
-           return standings().can(node, membership::Ability::run);
-         });
+         membership::is_outvoted(config(), [this](raft::NodeId node) { return standings().can(node, membership::Ability::run); });
 }
 
 void MetadataGroup::watch_majority(Millis now) {
   const raft::Config config = this->config();
-  const bool there = config.voters.empty() ||
-                     membership::survival(config, standings(), membership::Ability::run).survives();
+  const bool there = config.voters.empty() || membership::survival(config, standings(), membership::Ability::run).survives();
   if (there) {
     if (std::exchange(no_majority_since_, 0) != 0) gate_.turn(false);
     given_up_ = false;
@@ -388,13 +365,11 @@ void MetadataGroup::watch_majority(Millis now) {
   }
   if (no_majority_since_ == 0) no_majority_since_ = now;
   if (!majority_is_lost() || std::exchange(given_up_, true)) return;
-  links_.log.warning(LogArea::cluster, "the cluster's metadata cannot be changed until {} is back",
-                     missing());
+  links_.log.warning(LogArea::cluster, "the cluster's metadata cannot be changed until {} is back", missing());
   proposer_.give_up();
 }
 
-void MetadataGroup::on_frame_consensus(raft::NodeId peer,
-                                       std::shared_ptr<const std::string> bytes) {
+void MetadataGroup::on_frame_consensus(raft::NodeId peer, std::shared_ptr<const std::string> bytes) {
   if (stopped_) return;
   replica_->on_frame(peer, std::move(bytes));
   links_.loop.want_turn();
@@ -403,9 +378,8 @@ void MetadataGroup::on_frame_consensus(raft::NodeId peer,
 
 void MetadataGroup::on_frame_metadata(raft::NodeId peer, std::string_view bytes) {
   if (stopped_) return;
-  const bool is_taken =
-      leases_->on_frame(peer, bytes) ||
-      (metadata::Fence::is_frame(bytes) && fence_.on_frame(peer, bytes, steady_ms()));
+  const bool is_taken = leases_->on_frame(peer, bytes) ||
+                        (metadata::Fence::is_frame(bytes) && fence_.on_frame(peer, bytes, steady_ms()));
   if (!is_taken) proposer_.on_frame(peer, bytes);
   links_.loop.want_turn();
 }
@@ -425,20 +399,15 @@ void MetadataGroup::on_peer_down(raft::NodeId peer) {
 
 // ---- membership ---------------------------------------------------------------------------------
 
-raft::NodeId MetadataGroup::leader() const {
-  return core() != nullptr ? core()->leader() : raft::kNoNode;
-}
+raft::NodeId MetadataGroup::leader() const { return core() != nullptr ? core()->leader() : raft::kNoNode; }
 
 std::uint64_t MetadataGroup::incarnation_of(raft::NodeId member) const {
-  return std::max(replica_->peers().incarnation(member),
-                  machine_ == nullptr ? 0 : machine_->incarnation_of(member.value));
+  return std::max(replica_->peers().incarnation(member), machine_ == nullptr ? 0 : machine_->incarnation_of(member.value));
 }
 
 bool MetadataGroup::leads() const { return core() != nullptr && core()->effective(); }
 
-raft::Config MetadataGroup::config() const {
-  return core() != nullptr ? core()->config() : raft::Config{};
-}
+raft::Config MetadataGroup::config() const { return core() != nullptr ? core()->config() : raft::Config{}; }
 
 Result<void> MetadataGroup::change_config(const raft::Config& target) {
   if (core() == nullptr) return make_error(Errc::not_found, "this node has no metadata");
@@ -448,11 +417,9 @@ Result<void> MetadataGroup::change_config(const raft::Config& target) {
   return {};
 }
 
-// ---- metadata::ProposerLink
-// -----------------------------------------------------------------------
+// ---- metadata::ProposerLink -----------------------------------------------------------------------
 
-void MetadataGroup::append(raft::Term term, std::string batch,
-                           std::function<void(const Error&)> failed) {
+void MetadataGroup::append(raft::Term term, std::string batch, std::function<void(const Error&)> failed) {
   replica_->propose(kMetadataGroup, term, {raft::Slice::of(std::move(batch))},
                     [failed = std::move(failed)](const Result<raft::Index>& result) {
                       if (!result) failed(result.error());
@@ -473,11 +440,9 @@ std::optional<std::uint64_t> MetadataGroup::applied_sequence(std::uint64_t origi
 std::string MetadataGroup::missing() const {
   std::string out;
   for (const raft::NodeId voter : config().members()) {
-    if (voter == options_.self || !config().is_voter(voter) || !replica_->peers().suspected(voter))
-      continue;
+    if (voter == options_.self || !config().is_voter(voter) || !replica_->peers().suspected(voter)) continue;
     const std::string name = options_.name_of ? options_.name_of(voter) : "";
-    out +=
-        (out.empty() ? "" : ", ") + (name.empty() ? fmt::format("node {:x}", voter.value) : name);
+    out += (out.empty() ? "" : ", ") + (name.empty() ? fmt::format("node {:x}", voter.value) : name);
   }
   return out;
 }

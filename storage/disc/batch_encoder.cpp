@@ -30,10 +30,10 @@ std::string BatchEncoder::Body::row_prefix() const {
   return body_prefix(name ? users + log_key(kBodyGroup, number) : users);
 }
 
-BatchEncoder::BatchEncoder(const WriteBatch& batch, bool share, std::optional<GroupUid> vital_group,
+BatchEncoder::BatchEncoder(const WriteBatch& batch, std::optional<GroupUid> vital_group,
                            const std::function<bool(Body&)>& adopt)
     : batch_(batch), vital_group_(vital_group), bytes_(batch.bytes()) {
-  if (!share || bytes_ < kSharedBodyBytesMin) return;
+  if (bytes_ < kSharedBodyBytesMin) return;
   collect_named(adopt);
   if (bytes_ < kSavedBytesMin) return;
   for (const WriteBatch::Op& op : batch.ops())

@@ -38,10 +38,10 @@ class BatchEncoder {
     std::string row_prefix() const;
   };
 
-  /// `share`: whether bodies may have rows of their own. The entries of `vital_group` keep their
+  /// The entries of `vital_group` keep their
   /// bodies, because safety copies cover only that group's rows. Requires: `batch` outlives this
   /// object. `adopt` is called for each named body; see BodyAdoption::adopt.
-  BatchEncoder(const WriteBatch& batch, bool share, std::optional<GroupUid> vital_group,
+  BatchEncoder(const WriteBatch& batch, std::optional<GroupUid> vital_group,
                const std::function<bool(Body&)>& adopt);
 
   /// Whether an entry has a tail that would go into the family of bodies.

@@ -147,14 +147,6 @@ DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logge
 
 DiscStore::~DiscStore() { close(); }
 
-void share_bodies(Store& store) {
-  if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->share_bodies();
-}
-
-void order_bodies_by_arrival(Store& store) {
-  if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->order_bodies_by_arrival();
-}
-
 void limit_memory(Store& store, const StoreMemoryLimits& limits) {
   if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->limit_memory(limits);
 }
@@ -257,7 +249,7 @@ Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   auto open = usable();
   if (!open) return open.error();
   BodyAdoption adoption(**open);
-  BatchEncoder encoder(batch, share_bodies_, (*open)->vital_group,
+  BatchEncoder encoder(batch, (*open)->vital_group,
                        [&adoption](BatchEncoder::Body& body) { return adoption.adopt(body); });
   if (orders_bodies_ && (*open)->bodies.handle() == nullptr && encoder.has_long_tail())
     if (auto created = (*open)->create_body_family(); !created) return created;

@@ -66,14 +66,6 @@ struct DiscOptions {
 /// Repeat: a torn, unacknowledged tail of the write-ahead log is cut off, logged and then gone.
 Result<std::unique_ptr<Store>> open_disc_store(DiscOptions options, Logger& log);
 
-/// From now on, a tail that several log entries of one write have in common is stored once. Earlier releases cannot
-/// read such a store. Does nothing unless it is a disc store. Any thread may call.
-void share_bodies(Store& store);
-
-/// From now on, the long tails of log entries are stored in their order of arrival, in table files that are not compacted.
-/// The conditions of share_bodies() apply.
-void order_bodies_by_arrival(Store& store);
-
 struct StoreMemoryLimits {
   /// Above this size of all write buffers together, a write waits for the flushes, but only briefly.
   std::uint64_t write_buffers{UINT64_MAX};

@@ -53,8 +53,9 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   std::optional<std::string> shared_body(const StoredParts& parts) const override;
   std::optional<std::string> find_body(const BodyName& name) const override;
 
-  void share_bodies() { share_bodies_ = true; }
-  void order_bodies_by_arrival() { orders_bodies_ = true; }
+  /// For tests of the readers. With false, a store without a family of bodies keeps them in the log's family, as the stores
+  /// of releases before 0.8.0 do.
+  void set_orders_bodies(bool orders) { orders_bodies_ = orders; }
   Scrub& scrub() { return *scrub_; }
   void limit_memory(const StoreMemoryLimits& limits);
   std::uint64_t memory_bytes() const;
@@ -103,8 +104,7 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   std::vector<GroupUid> retired_;    // to be written with the next batch
   std::vector<GroupUid> forgotten_;  // their rows are gone: to be erased with the next batch
 
-  std::atomic<bool> share_bodies_{false};
-  std::atomic<bool> orders_bodies_{false};
+  std::atomic<bool> orders_bodies_{true};
   std::atomic<std::uint64_t> bytes_written_{0};
   std::atomic<std::uint64_t> syncs_{0};
 };

@@ -42,7 +42,6 @@ class BodyTablesTest : public DiscTest {
   }
   /// Each table gets one message of each queue. The reopening waits for RocksDB's threads.
   void fill(int tables) {
-    order_bodies_by_arrival(*store_);
     for (int n = 0; n < tables; ++n) {
       publish_to_each_queue();
       ASSERT_TRUE(disc(*store_).flush_all());
@@ -103,12 +102,13 @@ TEST_F(BodyTablesTest, BodyStaysInItsFirstTableWhileTheBacklogGrows) {
   EXPECT_EQ(whole_messages(), 14 * kQueues);
 }
 
-TEST_F(BodyTablesTest, StoreKeepsTheEarlierLayoutUntilItIsToldAndThenReadsBoth) {
+TEST_F(BodyTablesTest, AStoreWithTheEarlierLayoutGetsTheNewOneAndReadsBoth) {
+  disc(*store_).set_orders_bodies(false);
   publish_to_each_queue();
   ASSERT_TRUE(disc(*store_).flush_all());
   EXPECT_FALSE(BodyFamily::exists({}, path_));
   publish_to_each_queue();
-  order_bodies_by_arrival(*store_);
+  disc(*store_).set_orders_bodies(true);
   publish_to_each_queue();
   EXPECT_TRUE(BodyFamily::exists({}, path_));
   reopen(crash_copy(path_));
@@ -126,7 +126,6 @@ TEST_F(BodyTablesTest, OneOldMessagePinsOnlyItself) {
 }
 
 TEST_F(BodyTablesTest, SmallWaitingMessagesDoNotPinTheLargeOnesBetweenThem) {
-  order_bodies_by_arrival(*store_);
   std::vector<std::uint64_t> small;
   for (int n = 0; n < 5; ++n) {
     ASSERT_TRUE(store_->write(one_entry(1, ++last_, body(1, 1) + incompressible(200'000)),
@@ -175,7 +174,6 @@ class SmallNeighboursTest : public BodyTablesTest {
 };
 
 TEST_F(SmallNeighboursTest, ConsumedBodiesGoAndACrashAtAnyTimeKeepsTheOthers) {
-  order_bodies_by_arrival(*store_);
   publish_pairs();
   consume_large(3);
   std::vector<std::string> crashes;
@@ -204,7 +202,6 @@ TEST_F(SmallNeighboursTest, ConsumedBodiesLeaveTheTablesOfTheLogToo) {
 }
 
 TEST_F(SmallNeighboursTest, AFileThatIsMostlyLiveIsNotRewritten) {
-  order_bodies_by_arrival(*store_);
   publish_pairs();
   for (int round = 0; round < 3; ++round) {
     consume_large(90);
@@ -227,7 +224,6 @@ TEST(ByteSampleTest, ARowIsPickedInProportionToItsSize) {
 }
 
 TEST_F(BodyTablesTest, FirstKeyOfALogIsFoundWithoutItsBodyAlsoInARescue) {
-  order_bodies_by_arrival(*store_);
   ASSERT_TRUE(store_->write(one_entry(1, ++last_, body(1, 1)), Durability::synced));
   for (std::uint64_t index = 2; index < 6; ++index)
     ASSERT_TRUE(store_->write(one_entry(1, index, "later"), Durability::synced));
@@ -263,8 +259,6 @@ TEST_F(BodyTablesTest, BodiesOfQueuesThatWereDeletedAndForgottenGoAfterARestart)
 }
 
 TEST_F(BodyTablesTest, LiveBodyInPiecesIsNotRewritten) {
-  share_bodies(*store_);
-  order_bodies_by_arrival(*store_);
   ASSERT_TRUE(store_->write(one_entry(1, ++last_, std::string(6 << 20, 'x')), Durability::synced));
   ASSERT_TRUE(disc(*store_).flush_all());
   reopen(path_);

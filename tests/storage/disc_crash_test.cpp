@@ -47,7 +47,7 @@ TEST(DiscCrashChild, DISABLED_Writes) {
   std::uint64_t next = existing.empty() ? 1 : load_be<std::uint64_t>(existing.rbegin()->first.data() + 8) + 1;
   (*opened)->floors_loaded();
   // Only the first process writes the earlier layout.
-  if (!existing.empty()) order_bodies_by_arrival(**opened);
+  dynamic_cast<DiscStore&>(**opened).set_orders_bodies(!existing.empty());
   std::mutex mutex;
   std::condition_variable room;
   int flying = 0;

@@ -13,11 +13,6 @@ class DiscCursorTest : public DiscTest {
  protected:
   static constexpr std::uint64_t kRows = 40;
 
-  DiscCursorTest() {
-    share_bodies(*store_);
-    order_bodies_by_arrival(*store_);
-  }
-
   /// Writes the same body for each group. `repeats` makes it compressible.
   void append(std::initializer_list<GroupUid> groups, std::uint64_t index, std::size_t size,
               bool repeats = false) {

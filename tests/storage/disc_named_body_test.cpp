@@ -16,8 +16,7 @@ class DiscNamedBodyTest : public DiscTest,
   void reopen() {
     store_.reset();
     store_ = must_open(dir_.store());
-    share_bodies(*store_);
-    if (std::get<1>(GetParam())) order_bodies_by_arrival(*store_);
+    disc(*store_).set_orders_bodies(std::get<1>(GetParam()));
     for (const GroupUid uid : consumed_) store_->set_floor(uid, {1, nullptr});
     store_->floors_loaded();
   }

@@ -93,7 +93,6 @@ TEST_F(DiscSafetyCopyTest, ALargeTableIsRestoredBeforeItsFirstUse) {
 
 TEST_F(DiscSafetyCopyTest, VitalLogThatReplacedTheFirstOneIsRestored) {
   auto store = open_with_copies(dir_.store());
-  order_bodies_by_arrival(*store);
   ASSERT_TRUE(store->write(one_entry(kFirstVitalLog + 5, 1, message()), Durability::synced));
   store.reset();
   for (const std::string& table : files(dir_.store(), ".sst")) flip(table, 10);
@@ -104,7 +103,6 @@ TEST_F(DiscSafetyCopyTest, VitalLogThatReplacedTheFirstOneIsRestored) {
 
 TEST_F(DiscSafetyCopyTest, EntriesThatReferToTheirBodiesAreRestored) {
   auto store = open_with_copies(dir_.store());
-  order_bodies_by_arrival(*store);
   ASSERT_TRUE(store->write(one_entry(kQueue, 1, message()), Durability::synced));
   store.reset();
   for (const std::string& table : files(dir_.store(), ".sst")) flip(table, behind_messages(table));

@@ -91,12 +91,6 @@ TEST_P(DiscSharedBodyTest, IsWrittenOnceAndReadWholeAlsoAfterACrash) {
   expect_all_whole(kMessages + 1);
 }
 
-TEST_P(DiscSharedBodyTest, IsNotSharedBeforeTheStoreIsToldTo) {
-  store_ = must_open(dir_.store());
-  fan_out(1);
-  EXPECT_GT(store_->stats().bytes_written, kQueues * kBodyBytes);
-}
-
 TEST_P(DiscSharedBodyTest, NeverReachesATableWhenAllQueuesHaveConsumedIt) {
   fill();
   for (GroupUid uid = 2; uid <= kQueues; ++uid) consume(uid);

@@ -127,10 +127,7 @@ class DiscLayoutTest : public DiscTest, public testing::WithParamInterface<bool>
   static std::string name_of(const testing::TestParamInfo<bool>& layout) { return layout.param ? "BodyTables" : "LogTables"; }
 
  protected:
-  static void use_layout(Store& store) {
-    share_bodies(store);
-    if (GetParam()) order_bodies_by_arrival(store);
-  }
+  static void use_layout(Store& store) { disc(store).set_orders_bodies(GetParam()); }
 };
 
 }  // namespace warren::storage

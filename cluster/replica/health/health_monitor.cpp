@@ -156,8 +156,7 @@ void HealthMonitor::set_available(bool is_available) { state_->is_available = is
 void HealthMonitor::tick() {
   const Millis now = links_.clock.steady_ms();
   watch_stall(now);
-  const HealthOptions& options = links_.options;
-  if (!options.is_enabled || !options.is_enabled()) return;
+  if (!links_.options.processor_ms) return;
   follow_peers(now);
   if (state_->peers.empty()) return;
   measure(now);
@@ -228,8 +227,7 @@ void HealthMonitor::follow_peers(Millis now) {
 void HealthMonitor::measure(Millis now) {
   const HealthOptions& options = links_.options;
   const Millis stalled = links_.committer.stalled_ms();
-  state_->host.tick({stalled, options.read_ms ? options.read_ms() : 0,
-                     options.processor_ms ? options.processor_ms() : 0},
+  state_->host.tick({stalled, options.read_ms ? options.read_ms() : 0, options.processor_ms()},
                     now);
   if (links_.node.has_disc && state_->host.begin_probe(now))
     links_.sync([this] { state_->host.end_probe(links_.clock.steady_ms()); });

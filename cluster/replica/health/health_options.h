@@ -12,11 +12,10 @@ namespace warren::replica {
 
 /// Each of the functions may be empty.
 struct HealthOptions {
-  /// Whether all nodes understand probes and reports. Until then only stalled syncs are noticed.
-  std::function<bool()> is_enabled{};
   /// The first quiet period of a demoted node. With 0, findings demote no node.
   Millis quiet_ms{defaults::kDemotionPeriodMs};
-  /// The processor time that the event loop's thread has used.
+  /// The processor time that the event loop's thread has used. Without it, the node compares
+  /// nothing with its peers, and notices only stalled syncs.
   std::function<Millis()> processor_ms{};
   /// The time that a read from the disc takes at present; 0 while nothing is read.
   std::function<Millis()> read_ms{};

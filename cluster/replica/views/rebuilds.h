@@ -16,9 +16,6 @@ class Rebuilds {
     node_.context_.options.rebuild_bytes_per_s = bytes_per_second;
   }
 
-  /// Requires: all nodes support them.
-  void allow_partial_snapshots() { node_.context_.options.partial_snapshots = true; }
-
   /// The bytes of the group's snapshot that the member has stored; 0 if none is being sent.
   std::uint64_t stored_bytes(storage::GroupUid uid, raft::NodeId member) const {
     if (const Group* group = node_.find(uid))

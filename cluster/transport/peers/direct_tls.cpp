@@ -39,8 +39,7 @@ Result<> exchange_tls_proofs(net::BlockingSocket& socket, net::TlsRole role,
   return {};
 }
 
-net::TlsOptions direct_tls_options(net::TlsRole role, SessionTerms terms) {
-  if (!terms.is_bound()) return inter_node_tls_options(role);
+net::TlsOptions direct_tls_options(net::TlsRole role) {
   // No authority is loaded, so the client refuses a server that shows a certificate.
   return {.role = role,
           .verify_peer = role == net::TlsRole::client,
@@ -49,17 +48,16 @@ net::TlsOptions direct_tls_options(net::TlsRole role, SessionTerms terms) {
           .preshared = true};
 }
 
-/// Blocks until the handshake has ended or the socket is shut down. The files are read for each
-/// connection, so renewed certificates are used.
+/// Blocks until the handshake has ended or the socket is shut down.
 DirectTlsHandshake::Outcome establish_direct_tls(int fd, net::TlsRole role, const DirectKey& key) {
   if (key.secret.empty()) return direct_tls_error("the session has ended");
-  const auto context = net::TlsContext::make(direct_tls_options(role, key.terms));
+  const auto context = net::TlsContext::make(direct_tls_options(role));
   if (!context) return context.error();
   net::BlockingSocket socket;
   socket.adopt(::fcntl(fd, F_DUPFD_CLOEXEC, 0));
   // TLS 1.3 has no renegotiation, so OpenSSL needs the key only during this function.
   const net::PresharedKey shared{"warren", hmac_sha256(key.secret, "pre-shared key")};
-  net::TlsSession session = key.terms.is_bound() ? (*context)->open(shared) : (*context)->open();
+  net::TlsSession session = (*context)->open(shared);
   if (auto done = socket.start_tls(std::move(session)); !done) return done.error();
   if (auto done = exchange_tls_proofs(socket, role, key.secret); !done) return done.error();
   if (socket.has_unread()) return direct_tls_error("data came before the handshake ended");

@@ -1,8 +1,7 @@
 #pragma once
 // TLS on a direct connection (direct.h). The handshake follows the greeting and its answer. Its
 // pre-shared key derives from the stream's session, and a Diffie-Hellman exchange is added to it.
-// With a peer of an earlier release, both sides show the operator's certificates instead. Private
-// to cluster/transport.
+// Private to cluster/transport.
 
 #include <atomic>
 #include <chrono>

@@ -37,7 +37,7 @@ class EndEvidence {
   void tick(Millis now, bool is_pair_up);
   void close();
 
-  /// A firewall refuses connections too. A proxy or an older release also closes them in order.
+  /// A firewall refuses connections too. A proxy also closes them in order.
   bool is_conclusive() const { return has_left_port_ && peers_.is_closed_by_peer(); }
 
  private:

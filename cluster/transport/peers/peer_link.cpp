@@ -137,7 +137,6 @@ PeerState PeerLink::state() const {
   if (up_) state.queue_carrier = out_->carrier(Traffic::queues);
   state.incarnation = incarnation_;
   if (out_) state.address = fmt::format("{}:{}", out_->session().address, out_->session().port);
-  if (out_) state.version = out_->session().proved.version;
   if (!up_) state.last_error = refusals_.last.text;
   state.ended = !up_ && peer_sent_.incarnation == incarnation_ && end_evidence.is_conclusive();
   for (std::size_t lane = 0; lane < kLanes; ++lane)
@@ -361,7 +360,7 @@ Result<> PeerLink::attach(const std::shared_ptr<InStream>& stream, const v1::Str
   if (core_->options.addresses) core_->options.addresses->note_caller(name, {address, port_});
   in_ = stream;
   end_evidence.on_peer_called(address, open.lifeline_port());
-  silence_.begin(open.metadata_over_grpc());
+  silence_.begin();
   reading_ = false;
   stream->accept(answer);
   if (out_ == nullptr) {
@@ -418,11 +417,13 @@ void PeerLink::maybe_up() {
   up_ = true;
   ++pair_;
   refusals_.count = 0;
-  if (out_->announces_direct() && out_->carrier(Traffic::queues) == Carrier::direct) send_keepalive();
-  core_->log.info(LogArea::cluster, "peer up: peer={} address={}:{} incarnation={} frames={} metadata={} encrypted={}",
-                  peer_.node_name, out_->session().address, out_->session().port, incarnation_,
-                  carrier_name(out_->carrier(Traffic::queues)), carrier_name(out_->carrier(Traffic::metadata)),
-                  is_encrypted());
+  if (out_->carrier(Traffic::queues) == Carrier::direct) send_keepalive();
+  core_->log.info(
+      LogArea::cluster,
+      "peer up: peer={} address={}:{} incarnation={} frames={} metadata={} encrypted={}",
+      peer_.node_name, out_->session().address, out_->session().port, incarnation_,
+      carrier_name(out_->carrier(Traffic::queues)), carrier_name(out_->carrier(Traffic::metadata)),
+      is_encrypted());
   core_->tell({PeerEvent::Kind::up, shared_from_this(), {}, 0, incarnation_, {}, pair_});
   if (untaken_ <= core_->options.untaken_max_bytes) {
     reading_ = true;

@@ -37,10 +37,6 @@ class LaneTransport final : public replica::Transport {
     const auto found = core_.links.find(to);
     if (found != core_.links.end()) found->second->drop_unsent(traffic_, lane_);
   }
-  bool may_be_first_release(raft::NodeId node) const override {
-    const auto found = core_.links.find(node);
-    return found == core_.links.end() || found->second->state().version <= 1;
-  }
   std::size_t unsent_bytes(raft::NodeId to) const override {
     const auto found = core_.links.find(to);
     if (found == core_.links.end()) return 0;

@@ -104,12 +104,11 @@ struct PeerState {
   bool up{false};
   bool is_encrypted{false};      ///< in both directions; false unless it is up
   Carrier queue_carrier{Carrier::grpc};  ///< of the queue traffic to it
-  std::uint64_t incarnation{0};  ///< the highest seen; 0: never heard
-  std::uint32_t version{0};      ///< of the protocol on our stream to it; 0: there is none
-  std::string address;           ///< of our stream to it, host:port
-  std::string last_error;        ///< of the last attempt that failed; empty while up
-  bool ended{false};             ///< the process with `incarnation` has ended; see end_evidence.h
-  Millis skew_ms{0};             ///< its clock less ours, at the last handshake
+  std::uint64_t incarnation{0};          ///< the highest seen; 0: never heard
+  std::string address;                   ///< of our stream to it, host:port
+  std::string last_error;                ///< of the last attempt that failed; empty while up
+  bool ended{false};  ///< the process with `incarnation` has ended; see end_evidence.h
+  Millis skew_ms{0};  ///< its clock less ours, at the last handshake
   std::uint64_t frames_sent{0}, bytes_sent{0}, frames_received{0}, bytes_received{0};
   std::array<std::uint64_t, kCarriers> bytes_sent_over{};  ///< bytes_sent, by Carrier
   std::uint64_t downs{0};

@@ -47,8 +47,8 @@ std::string accept_text(const std::string& open, const v1::StreamAccept& accept)
 std::shared_ptr<OutStream> OutStream::open(std::shared_ptr<PeerNetCore> core,
                                            std::shared_ptr<PeerLink> link,
                                            std::shared_ptr<Session> session, v1::StreamOpen open) {
-  open.set_direct(session->proved.version >= kLateDirectVersion ? core->goes_direct() : core->goes_direct(session->address));
-  open.set_metadata_over_grpc(true);
+  open.set_direct(core->goes_direct());
+  open.set_metadata_over_grpc(true);  // A node of release 0.8.0 expects it.
   std::shared_ptr<OutStream> stream(
       new OutStream(std::move(core), std::move(link), std::move(session)));
   stream->self_ = stream;
@@ -99,7 +99,6 @@ Result<v1::StreamAccept> OutStream::check_accept() const {
 /// The link may write once it is known over what.
 void OutStream::accepted(const v1::StreamAccept& accept) {
   if (cancelled_) return;
-  metadata_over_grpc_ = accept.metadata_over_grpc();
   if (!accept.direct() || !core_->goes_direct())
     return link_->out_accepted(this, accept.incarnation());
   if (!core_->goes_direct(session_->address)) {
@@ -132,7 +131,6 @@ void OutStream::connect_spare(std::function<void()> then) {
 
 void OutStream::plan_retry() {
   constexpr Millis kLongestPauseMs = 60'000;
-  if (!announces_direct()) return;
   retry_at_ = core_->clock.steady_ms() + retry_pause_ms_;
   retry_pause_ms_ = std::min(2 * retry_pause_ms_, kLongestPauseMs);
 }

@@ -24,8 +24,6 @@ class PeerLink;
 inline constexpr char kStreamMethod[] = "/warren.transport.v1.Peers/Stream";
 inline constexpr char kAcceptLabel[] = "warren stream accept";
 inline constexpr std::uint32_t kStreamVersion = 2;
-/// From this protocol version on, a stream may move from gRPC to a direct connection.
-inline constexpr std::uint32_t kLateDirectVersion = 3;
 
 /// The part of the node that a frame belongs to. The heartbeats between nodes go with the queues.
 enum class Traffic : std::uint8_t { metadata, queues };
@@ -48,11 +46,8 @@ class OutStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::B
   const Session& session() const { return *session_; }
   /// The connection that carries this traffic. Once the stream is accepted, only use_spare() changes it.
   Carrier carrier(Traffic traffic) const {
-    return direct_ && (traffic == Traffic::queues || !metadata_over_grpc_) ? Carrier::direct : Carrier::grpc;
+    return direct_ && traffic == Traffic::queues ? Carrier::direct : Carrier::grpc;
   }
-  /// Whether the peer reads a direct connection only after a keepalive over gRPC. All frames that
-  /// took gRPC have then arrived, so the connection may be made at any time.
-  bool announces_direct() const { return session_->proved.version >= kLateDirectVersion; }
   /// Tries the direct connection again, if the stream has none and a pause has passed.
   void retry_direct(Millis now);
   /// Whether a direct connection is made and carries no frames yet.
@@ -102,7 +97,6 @@ class OutStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::B
   WritePace pace_;       ///< of the direct connection
   WritePace grpc_pace_;  ///< under the lock
   std::chrono::steady_clock::time_point began_{};  ///< the write that gRPC has
-  bool metadata_over_grpc_{false};  ///< an older peer wants all frames on one connection
   bool accepted_{false};
   bool cancelled_{false};
 };
@@ -157,7 +151,9 @@ class InStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::By
   grpc::CallbackServerContext* context_;
   const Opening opening_;
   std::shared_ptr<DirectIn> direct_;
-  bool may_read_direct_{opening_.terms->version < kLateDirectVersion};  ///< see OutStream::announces_direct()
+  /// Set by the first keepalive over gRPC. All frames that took gRPC have then arrived, so the peer
+  /// may make the direct connection at any time.
+  bool may_read_direct_{false};
   LaneReader reader_;
   grpc::ByteBuffer read_, written_;
   bool reading_{false};  ///< gRPC will call OnReadDone()

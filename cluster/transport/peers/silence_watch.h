@@ -26,10 +26,8 @@ class SilenceWatch {
     Millis ms;
   };
 
-  /// A new stream begins. A peer of an older release sends nothing over gRPC once it has a direct
-  /// connection; `always_uses_grpc` says that this peer keeps sending over gRPC.
-  void begin(bool always_uses_grpc) {
-    always_uses_grpc_ = always_uses_grpc;
+  /// A new stream begins.
+  void begin() {
     uses_direct_ = false;
     // The opening counts as a sign of life, because no check may have run since the last stream.
     for (Heard& state : carriers_) state.heard = true;
@@ -70,12 +68,9 @@ class SilenceWatch {
     Millis at{0};       ///< the check that saw it
   };
   Heard& of(Carrier carrier) { return carriers_[static_cast<std::size_t>(carrier)]; }
-  bool in_use(Carrier carrier) const {
-    return carrier == Carrier::direct ? uses_direct_ : always_uses_grpc_ || !uses_direct_;
-  }
+  bool in_use(Carrier carrier) const { return carrier != Carrier::direct || uses_direct_; }
 
   std::array<Heard, kCarriers> carriers_{};
-  bool always_uses_grpc_{false};
   bool uses_direct_{false};
 };
 

@@ -60,9 +60,7 @@ class Link {
   void append_delivered(metadata::QueueUid queue, const Delivery& delivery);
   /// Whether the transport may replace a body of this size with a reference.
   bool may_reference(std::size_t body_bytes) const {
-    if (!references::may_be_referenced(body_bytes)) return false;
-    const references::BodyTransport* bodies = body_transport();
-    return bodies != nullptr && bodies->takes_references();
+    return references::may_be_referenced(body_bytes) && body_transport() != nullptr;
   }
   /// Ends a message here.
   void cut();
@@ -104,7 +102,9 @@ class Link {
   bool confirmed(std::uint64_t received);
   void lose(Loss loss);
   void send_some();
-  Frame frame_of(FrameKind kind) const { return {kind, me_, known_, 0, received_, false, false, {}}; }
+  Frame frame_of(FrameKind kind) const {
+    return {kind, me_, known_, 0, received_, false, false, {}};
+  }
 
   raft::NodeId peer_;
   const LinkOptions& options_;

@@ -75,12 +75,8 @@ class BodyLinks::Lane final : public BodyTransport {
     all_.window_.forget_holder(to);
     network_.drop_unsent(to);
   }
-  bool takes_references() const override { return all_.is_enabled(); }
   replica::GroupSet bulk_groups(raft::NodeId to) const override { return network_.bulk_groups(to); }
   Transport& for_metadata() override { return metadata_; }
-  bool may_be_first_release(raft::NodeId node) const override {
-    return network_.may_be_first_release(node);
-  }
   std::size_t unsent_bytes(raft::NodeId to) const override { return network_.unsent_bytes(to); }
 
  private:
@@ -102,11 +98,6 @@ replica::Transport& BodyLinks::replication() const { return *replication_; }
 
 BodyTransport& BodyLinks::pipes() const { return *pipes_; }
 
-bool BodyLinks::is_enabled() {
-  if (!is_enabled_) is_enabled_ = links_.is_enabled();
-  return is_enabled_;
-}
-
 void BodyLinks::set_memory_share(std::size_t bytes) {
   window_.set_limit(std::clamp(bytes / 4, kWindowBytesMin, kWindowBytesMax));
 }
@@ -121,7 +112,7 @@ std::size_t BodyLinks::memory_bytes() const {
 
 FramePacker::Packed BodyLinks::pack(raft::NodeId to, Rope frame,
                                     std::span<const DeliveredRecord> delivered) {
-  if (frame.size() < kBodyBytesMin || !is_enabled()) return {std::move(frame)};
+  if (frame.size() < kBodyBytesMin) return {std::move(frame)};
   const Millis now = links_.loop.steady_ms();
   // Trimming first lets the newest frame stay, even if it is larger than the window.
   window_.trim(now);

@@ -28,7 +28,6 @@ class BodyLinks {
     std::uint64_t incarnation;  ///< differs for each object of this node
     replica::Transport& replication;
     replica::Transport& pipes;
-    std::function<bool()> is_enabled;  ///< whether all nodes understand references
     /// Gets each frame as its sender wrote it, or null in the place of a lost one.
     std::function<void(raft::NodeId, Traffic, HeldFrames::Frame)> on_frame;
   };
@@ -57,7 +56,6 @@ class BodyLinks {
  private:
   class Lane;
 
-  bool is_enabled();
   FramePacker::Packed pack(raft::NodeId to, Rope frame, std::span<const DeliveredRecord> delivered);
   void on_request(raft::NodeId peer, std::string_view frame);
   void on_answer(raft::NodeId peer, const HeldFrames::Frame& frame);
@@ -74,7 +72,6 @@ class BodyLinks {
   std::unique_ptr<Lane> replication_, pipes_;
   std::map<std::pair<raft::NodeId, Traffic>, HeldFrames> held_;  ///< none of them is empty
   LinkCounts counts_;
-  bool is_enabled_{false};
   Millis timer_due_ms_{0};  ///< of the earliest timer; 0 if there is none
   Millis copies_used_ms_{0};
   const std::shared_ptr<const void> life_ = std::make_shared<char>();

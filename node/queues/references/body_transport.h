@@ -33,8 +33,6 @@ struct DeliveredRecord {
 
 class BodyTransport : public replica::Transport {
  public:
-  /// Whether all nodes understand references.
-  virtual bool takes_references() const = 0;
   /// Bodies are found in the shared parts of `frame` that are records or log entries. `delivered`
   /// names the parts that are deliveries, in their order. `delivered_bytes` counts the bytes of all
   /// deliveries in the frame.

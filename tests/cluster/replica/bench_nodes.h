@@ -127,7 +127,6 @@ class Nodes {
       owner->wire.push_back({id, to, std::make_shared<const std::string>(std::move(frame))});
     }
     std::size_t unsent_bytes(NodeId) const override { return 0; }
-    bool may_be_first_release(NodeId node) const override { return node == owner->first_release; }
 
     Nodes* owner;
     NodeId id;
@@ -246,7 +245,6 @@ class Nodes {
   std::deque<InFlight> wire;
   ManualClock clock;
   RefusalLog refusals;
-  NodeId first_release{};  ///< what the others take that node for
 
  private:
   ReplicaOptions options_;

@@ -186,9 +186,10 @@ TEST_F(KeptLogTest, ASnapshotMayKeepAMultipleOfWhatItHasDeliveredAndNoMore) {
   publish(1, 100);
   pieces_let_through = 5;
   let_node_return();
+  ASSERT_EQ(transfers.size(), 2U) << "the offer that the member declines, and the snapshot";
   consume(1);
   pass_through(1, 50);
-  EXPECT_EQ(transfers.size(), 1U);
+  EXPECT_EQ(transfers.size(), 2U);
   EXPECT_EQ(stored_messages(), 150U);
   pass_through(1, 100);
   EXPECT_EQ(stored_messages(), 0U);

@@ -61,13 +61,12 @@ class PartialSnapshotTest : public ::testing::Test {
   static constexpr storage::GroupUid kQueue = 7;
   static constexpr std::uint64_t kMessageBytes = 10'000;
 
-  static ReplicaOptions options(bool is_allowed) {
+  static ReplicaOptions options() {
     ReplicaOptions options;
     options.group.chunk_bytes = kMessageBytes;
-    options.group.partial_snapshots = is_allowed;
     return options;
   }
-  explicit PartialSnapshotTest(bool is_allowed = true) : nodes(3, options(is_allowed)) {
+  PartialSnapshotTest() : nodes(3, options()) {
     nodes.make_machine = [](storage::GroupUid) { return std::make_unique<FifoMachine>(); };
     const raft::Config all = raft::make_config({NodeId(1), NodeId(2), NodeId(3)});
     for (int n = 1; n <= 3; ++n)
@@ -247,17 +246,6 @@ TEST_F(PartialSnapshotTest, ACopyWithAnotherEntryOfTheSameTermGetsAFullSnapshot)
   storage::WriteBatch batch;
   put_entry(batch, kQueue, entry);
   ASSERT_TRUE(nodes.at(3).store->write(batch, storage::Durability::synced));
-  reconnect();
-  expect_complete(120);
-}
-
-class FullSnapshotTest : public PartialSnapshotTest {
- protected:
-  FullSnapshotTest() : PartialSnapshotTest(false) {}
-};
-
-TEST_F(FullSnapshotTest, NothingIsLeftOutUntilAllNodesSupportIt) {
-  go_on_without_node_3();
   reconnect();
   expect_complete(120);
 }

@@ -139,34 +139,30 @@ TEST(SharedBodiesTest, NewestBodyOfAFanOutStaysCachedForTheSlowestFollower) {
   EXPECT_EQ(held.evictable(cache, 5, 1, 0), 5U) << "too much waits behind the body";
 }
 
-TEST(SharedBodiesTest, AllMembersApplyAndStoreTheWholeEntryWithAndWithoutTheFlag) {
+TEST(SharedBodiesTest, AllMembersApplyAndStoreTheWholeEntry) {
   constexpr storage::GroupUid kGroups = 12;
-  for (const bool flag : {false, true}) {
-    ReplicaOptions options;
-    options.shares_bodies = [flag] { return flag; };
-    testing::Nodes nodes(3, options);
-    for (storage::GroupUid uid = 1; uid <= kGroups; ++uid) nodes.found(uid, 3);
-    nodes.run(3'000);
-    std::size_t sent = 0;
-    nodes.lose = [&](const auto& frame) {
-      sent += frame.frame->size();
-      return false;
-    };
-    const Body body = body_of(100'000, 'b');
-    for (storage::GroupUid uid = 1; uid <= kGroups; ++uid) {
-      ASSERT_NE(nodes.leader(uid), 0);
-      ReplicaNode& leader = nodes.replica(nodes.leader(uid));
-      leader.propose(uid, leader.core(uid)->term(), {{body, "head", *body}},
-                     [](const Result<raft::Index>& done) { EXPECT_TRUE(done); });
-    }
-    nodes.run(500);
-    EXPECT_EQ(sent / body->size() <= 6, flag) << sent << " bytes between three pairs of nodes";
-    for (int node = 1; node <= 3; ++node) ASSERT_TRUE(nodes.start(node));
-    nodes.run(3'000);
-    for (int node = 1; node <= 3; ++node)
-      for (storage::GroupUid uid = 1; uid <= kGroups; ++uid)
-        EXPECT_TRUE(nodes.machine(node, uid).items == std::vector{"head" + *body});
+  testing::Nodes nodes(3);
+  for (storage::GroupUid uid = 1; uid <= kGroups; ++uid) nodes.found(uid, 3);
+  nodes.run(3'000);
+  std::size_t sent = 0;
+  nodes.lose = [&](const auto& frame) {
+    sent += frame.frame->size();
+    return false;
+  };
+  const Body body = body_of(100'000, 'b');
+  for (storage::GroupUid uid = 1; uid <= kGroups; ++uid) {
+    ASSERT_NE(nodes.leader(uid), 0);
+    ReplicaNode& leader = nodes.replica(nodes.leader(uid));
+    leader.propose(uid, leader.core(uid)->term(), {{body, "head", *body}},
+                   [](const Result<raft::Index>& done) { EXPECT_TRUE(done); });
   }
+  nodes.run(500);
+  EXPECT_LE(sent / body->size(), 6U) << sent << " bytes between three pairs of nodes";
+  for (int node = 1; node <= 3; ++node) ASSERT_TRUE(nodes.start(node));
+  nodes.run(3'000);
+  for (int node = 1; node <= 3; ++node)
+    for (storage::GroupUid uid = 1; uid <= kGroups; ++uid)
+      EXPECT_TRUE(nodes.machine(node, uid).items == std::vector{"head" + *body});
 }
 
 }  // namespace

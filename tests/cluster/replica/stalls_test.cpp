@@ -136,10 +136,9 @@ TEST_F(StallsTest, AHandOverDoesNotWaitForTheDiscOfADeadHeir) {
   EXPECT_TRUE(propose("taken again"));
 }
 
-TEST_F(StallsTest, TheFirstReleaseHearsNothingOfDiscs) {
-  nodes_.first_release = id(node(1));
+TEST_F(StallsTest, HeartbeatsTellAllPeersOfASlowDisc) {
   run_with({400, 0, 0}, 1'000);
-  EXPECT_EQ(nodes_.replica(node(1)).peers().disc_ms(id(first_)), 0);
+  EXPECT_EQ(nodes_.replica(node(1)).peers().disc_ms(id(first_)), 380);
   EXPECT_EQ(nodes_.replica(node(2)).peers().disc_ms(id(first_)), 380);
 }
 

@@ -145,17 +145,14 @@ class RottingCluster {
     options.group.trailing_entries = 4;
     options.group.laggard_entries = 16;
     options.group.chunk_bytes = 256;
-    options.group.partial_snapshots = true;
     at.node = std::make_unique<replica::ReplicaNode>(
         options, at.store, at, at, clock_, logger_,
         [](const std::function<void()>& work) { work(); }, [] {},
         [this](const Error& why) { truth.violate("a node stopped: " + why.text); });
     at.repair = std::make_unique<replica::CopyRepair>(
-        *at.node,
-        replica::CopyRepair::Links{&at.store, [](auto) { return true; }, [] { return true; },
-                                   [this](auto) { return holders; },
-                                   [](auto) { return std::string("the group"); },
-                                   [] { return true; }});
+        *at.node, replica::CopyRepair::Links{&at.store, [](auto) { return true; },
+                                             [this](auto) { return holders; },
+                                             [](auto) { return std::string("the group"); }});
     const auto loaded =
         at.node->load([this](auto) { return std::make_unique<MessageMachine>(truth); });
     if (!loaded) truth.violate("a node does not start: " + loaded.error().text);

@@ -88,7 +88,6 @@ void CrowdNode::start() {
   options.incarnation = life;
   options.seed = crowd_.world.prng.next();
   options.raft.quiet = true;
-  options.shares_bodies = [] { return true; };
   replica = std::make_unique<replica::ReplicaNode>(options, host.store, host, *frames_, clock_,
                                                    log(), turns.post, turns.want, fail);
   std::vector<raft::NodeId> others;

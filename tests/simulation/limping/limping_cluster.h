@@ -144,8 +144,7 @@ class LimpingCluster {
     options.self = id(host.slot);
     options.seed = world_.prng.next();
     options.raft.quiet = options.raft.prompt_commit = true;
-    options.health = {[] { return true; }, quiet_ms,
-                      [this, &host] { return host.faults.is_busy ? world_.now_ms() : 0; },
+    options.health = {quiet_ms, [this, &host] { return host.faults.is_busy ? world_.now_ms() : 0; },
                       [&host] { return host.faults.read_ms; }};
     (void)host.disc.open();
     host.node = std::make_unique<replica::ReplicaNode>(

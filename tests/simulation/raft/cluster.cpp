@@ -69,7 +69,6 @@ Cluster::Cluster(World& world, Checker& checker, std::uint64_t seed, StoreKind s
     group_options_.laggard_entries = 5;
     group_options_.chunk_bytes = 40;
   }
-  group_options_.partial_snapshots = true;
   if (plot_ == Plot::elections || (plot_ == Plot::chance && prng.chance(1, 3))) {
     // Hasty: candidates meet, entries travel one by one, terms pass quickly.
     raft_.election_ms = prng.between(20, 60);

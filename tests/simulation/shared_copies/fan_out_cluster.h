@@ -58,7 +58,6 @@ class FanOutCluster {
     options.group.kept_bytes = kKeptBytes;
     options.group.chunk_bytes = 3 * kBodyBytes;
     options.max_frame_bytes = kBodyBytes;
-    options.shares_bodies = [] { return true; };
     host(n).start(options);
   }
   void stop(int n) { host(n).lose_power(random.next()); }

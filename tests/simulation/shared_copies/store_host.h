@@ -56,20 +56,16 @@ class StoreHost final : public replica::Transport,
     auto opened = storage::open_disc_store_on(env_.get(), disc, logger_);
     if (!opened) throw Violation{"no-silent-shrink", opened.error().text};
     store_ = std::move(*opened);
-    storage::share_bodies(*store_);
-    storage::order_bodies_by_arrival(*store_);
     node = std::make_unique<replica::ReplicaNode>(
         options, *store_, static_cast<Committer&>(*this), *this, clock_, logger_,
         [](const std::function<void()>& work) { work(); }, [] {},
         [this](const Error& why) { on_unreadable(why); });
-    bodies_ = std::make_unique<replica::BodyExchange>(
-        *node, replica::BodyExchange::Links{[] { return true; }, quick_digest});
+    bodies_ =
+        std::make_unique<replica::BodyExchange>(*node, replica::BodyExchange::Links{quick_digest});
     copies = std::make_unique<replica::CopyRepair>(
         *node, replica::CopyRepair::Links{storage::scrub_of(*store_), [](auto) { return true; },
-                                          [] { return true; },
                                           [](auto) { return std::vector<raft::NodeId>(); },
-                                          [](auto uid) { return "q" + std::to_string(uid); },
-                                          [] { return true; }});
+                                          [](auto uid) { return "q" + std::to_string(uid); }});
     repair = std::make_unique<queue_logs::QueueRepair>(
         queue_logs::QueueRepair::Links{*node, *copies, clock_, logger_, [] {}});
     require(node->load([this](storage::GroupUid uid) { return machine(uid); }));

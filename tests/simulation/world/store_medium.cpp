@@ -133,9 +133,8 @@ Result<void> StoreMedium::reopen() {
     return opened.error();
   }
   store_ = std::move(*opened);
-  storage::share_bodies(*store_);
   // The first opening writes the earlier layout, so that later ones find both.
-  if (std::exchange(was_opened_, true)) storage::order_bodies_by_arrival(*store_);
+  dynamic_cast<storage::DiscStore&>(*store_).set_orders_bodies(std::exchange(was_opened_, true));
   return {};
 }
 

@@ -27,7 +27,6 @@ TEST_F(LostBodiesTest, MoreUsersThanTheFileTakesAreListedUntilTheyAreWrittenAgai
   constexpr GroupUid kQueues = LostRanges::kRangesMax + 100;
   const auto body = std::make_shared<const std::string>(incompressible(50'000));
   auto store = must_open(dir_.store());
-  share_bodies(*store);
   WriteBatch fan_out, repair;
   for (GroupUid uid = 1; uid <= kQueues; ++uid) {
     fan_out.put_shared(Keyspace::log, log_key(uid, 1), "head", *body, body);

@@ -75,7 +75,7 @@ TEST_F(CarriersTest, ASilentDirectConnectionEndsThePairDespiteMetadata) {
 
 TEST(SilenceWatch, KeepalivesAndHeartbeatsKeepAPairWithoutMetadata) {
   SilenceWatch watch;
-  watch.begin(true);
+  watch.begin();
   for (Millis now = 0; now < 10'000; now += 900) {
     watch.heard_keepalive();
     watch.heard(Carrier::direct);
@@ -86,23 +86,11 @@ TEST(SilenceWatch, KeepalivesAndHeartbeatsKeepAPairWithoutMetadata) {
 TEST(SilenceWatch, ANewStreamIsNotChargedWithEarlierSilence) {
   SilenceWatch watch;
   for (const Millis opened : {50'000, 90'000}) {
-    watch.begin(true);
+    watch.begin();
     EXPECT_FALSE(watch.check(opened, 1'000));
     EXPECT_FALSE(watch.check(opened + 1'000, 1'000));
     EXPECT_TRUE(watch.check(opened + 1'001, 1'000));
   }
-}
-
-TEST(SilenceWatch, AnOlderPeerIsJudgedByItsDirectConnectionAlone) {
-  SilenceWatch watch;
-  watch.begin(false);
-  for (Millis now = 0; now <= 9'000; now += 900) {
-    watch.heard(Carrier::direct);
-    EXPECT_FALSE(watch.check(now, 1'000));
-  }
-  const auto silence = watch.check(10'001, 1'000);
-  ASSERT_TRUE(silence);
-  EXPECT_EQ(silence->carrier, Carrier::direct);
 }
 
 }  // namespace

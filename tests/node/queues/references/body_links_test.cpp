@@ -72,7 +72,7 @@ class FakeCopies final : public LocalCopies {
 
 struct Node {
   Node(FakeLoop& loop, std::uint64_t id)
-      : links({loop, raft::NodeId(id), 1, replication, pipes, [this] { return is_enabled; },
+      : links({loop, raft::NodeId(id), 1, replication, pipes,
                [this](raft::NodeId, Traffic, const HeldFrames::Frame& frame) {
                  received.emplace_back(frame ? std::string_view(*frame) : kLost);
                }}) {
@@ -82,7 +82,6 @@ struct Node {
   }
 
   FakeLane replication, pipes;
-  bool is_enabled{true};
   std::vector<std::string> received;
   FakeCopies* copies{nullptr};
   BodyLinks links;
@@ -204,16 +203,13 @@ TEST_F(BodyLinksTest, BodiesAreFoundBehindTheHeadOfALogEntryAndBetweenSmallMessa
   EXPECT_EQ(transfers(), 2U);
 }
 
-TEST_F(BodyLinksTest, FramesStayAsTheyAreWithSmallBodiesOrWithoutTheFeatureFlag) {
-  node(2).is_enabled = false;
-  for (const auto& [from, size] : {std::pair(1U, kBodyBytesMin - 1), std::pair(2U, kSize)}) {
-    const std::string body = random_body(size);
-    for (int i = 0; i < 2; ++i) {
-      const std::string frame = send(from, 3, Traffic::pipes, record_of(body));
-      EXPECT_TRUE(node(from).pipes.frames[3].back() == frame);
-    }
-    EXPECT_EQ(node(from).links.memory_bytes(), 0U);
+TEST_F(BodyLinksTest, FramesWithSmallBodiesStayAsTheyAre) {
+  const std::string body = random_body(kBodyBytesMin - 1);
+  for (int i = 0; i < 2; ++i) {
+    const std::string frame = send(1, 3, Traffic::pipes, record_of(body));
+    EXPECT_TRUE(node(1).pipes.frames[3].back() == frame);
   }
+  EXPECT_EQ(node(1).links.memory_bytes(), 0U);
 }
 
 TEST_F(BodyLinksTest, AnotherBodyWithTheSameChecksumIsSentInFull) {
