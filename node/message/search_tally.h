@@ -12,12 +12,8 @@ struct SearchTally {
   std::uint64_t examined{0}, left{0};
   /// For each reason, the number of messages that were not searched in full.
   boost::json::object unread;
-  /// False if a leader of a release before 0.8.0 has answered. It counts nothing, and searches only
-  /// the first 64 KiB of each body, as they are stored.
-  bool is_counted{true};
 
   void add(const boost::json::object& result) {
-    is_counted = is_counted && result.contains("examined");
     examined += number_in(result, "examined");
     left = number_in(result, "left");
     for (const auto& [reason, count] : object_in(result, "unread"))

@@ -63,7 +63,7 @@ Result<> ClusterReader::run(const std::string& id, const ClusterCatalogue& catal
     if (auto found = options_.selection.narrow_for_backup(*first, catalogue.exchange_stores());
         !found)
       return found;
-    if (!options_.selection.pattern() && backup::flag_field(catalogue.facts, "mqtt_state")) {
+    if (!options_.selection.pattern()) {
       auto entries = read_mqtt_state(link_, options_.selection.vhost());
       if (!entries) return entries.error();
       if (!entries->empty()) first->as_object()["mqtt_state"] = std::move(*entries);

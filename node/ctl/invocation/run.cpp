@@ -86,7 +86,6 @@ int run(Surroundings& world, unsigned scope, const std::vector<std::string>& arg
   }
   Invocation invocation;
   const auto failure = parse(scope, args, invocation);
-  if (!world.env("WARREN_LEGACY_OUTPUT").value_or("").empty()) invocation.globals.legacy = true;
   Context context{world, nullptr, {}, false};
   if (invocation.globals.version && !failure) {
     world.out << version_text() << "\n";

@@ -5,6 +5,7 @@
 
 #include "base/json_text.h"
 #include "base/lenient_values.h"
+#include "base/plumbing/json_reader.h"
 #include "node/clients/rights.h"
 #include "node/http/handlers/api_caller.h"
 #include "node/http/handlers/handlers.h"
@@ -87,10 +88,9 @@ class MessageList : public std::enable_shared_from_this<MessageList> {
     }
     out += R"(],"next":)";
     append_json(out, args_["from"]);
-    if (tally_.is_counted)
-      out += fmt::format(R"(,"until":{},"examined":{},"left":{},"unread":{})",
-                         text_at(args_, "until").empty() ? "null" : json_text(args_["until"]),
-                         tally_.examined, tally_.left, json_text(tally_.unread));
+    out += fmt::format(R"(,"until":{},"examined":{},"left":{},"unread":{})",
+                       text_view_in(args_, "until").empty() ? "null" : json_text(args_["until"]),
+                       tally_.examined, tally_.left, json_text(tally_.unread));
     if (error_) {
       out += R"(,"error":)";
       append_json(out, json::value(error_->text));

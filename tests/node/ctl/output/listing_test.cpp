@@ -181,8 +181,6 @@ TEST_F(ListingTest, ParametersAreTheTextOfTheirValue) {
 TEST_F(ListingTest, LegacyOutputHasTheOldBannerAndNoHeader) {
   EXPECT_EQ(run({"list_queues", "--legacy-output"}).out,
             "Listing queues ...\nwork \"q\"\\x09tab\t0\nhello\t2\n");
-  env_["WARREN_LEGACY_OUTPUT"] = "1";
-  EXPECT_EQ(run({"list_queues"}).out, "Listing queues ...\nwork \"q\"\\x09tab\t0\nhello\t2\n");
 }
 
 TEST_F(ListingTest, VhostAndFlagsReachTheNode) {
