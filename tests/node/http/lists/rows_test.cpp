@@ -85,12 +85,13 @@ TEST(Rows, DeadNodesAreNoPartitionsAndSumsStayInside) {
 
 TEST(Rows, SumsAreOfTheVhostsThatCount) {
   const auto rows = rows_of(R"([
-      {"name":"n1","listeners":[{"port":1}],"contexts":[1],"totals":{"message_stats":{"publish":2,"ack":1},
+      {"name":"n1","listeners":[{"port":1}],"contexts":[1],"totals":{
        "churn_rates":{"queue_created":1},"vhosts":{
-         "/":{"messages_ready":3,"messages_unacknowledged":1,"consumers":2,"connections":1,"channels":4},
-         "x":{"messages_ready":100}}}},
-      {"name":"n2","listeners":[{"port":2}],"totals":{"message_stats":{"publish":5,"odd":"text"},
-       "vhosts":{"/":{"messages_ready":4},"y":[]}}},
+         "/":{"messages_ready":3,"messages_unacknowledged":1,"consumers":2,"connections":1,"channels":4,
+              "message_stats":{"publish":2,"ack":1}},
+         "x":{"messages_ready":100,"message_stats":{"publish":100}}}}},
+      {"name":"n2","listeners":[{"port":2}],"totals":{
+       "vhosts":{"/":{"messages_ready":4,"message_stats":{"publish":5,"odd":"text"}},"y":[]}}},
       {"name":"n3","running":false}])");
   const auto sums = sum_nodes(rows, [](std::string_view vhost) { return vhost != "x"; });
   EXPECT_EQ(sums.all.lengths, parsed(R"({"messages":8,"messages_ready":7,"messages_unacknowledged":1})"));
