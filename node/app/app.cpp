@@ -42,9 +42,7 @@ queue_logs::QueueGroups& App::queue_groups() const { return core_->queue_groups(
 Maintenance& App::maintenance() const { return core_->maintenance(); }
 Balancing& App::balancing() const { return core_->balancing(); }
 lifecycle::Member& App::member() const { return core_->member(); }
-std::string App::member_name(std::uint64_t member) const {
-  return core_->broker().env().member_name(member);
-}
+std::string App::member_name(std::uint64_t member) const { return core_->broker().env().member_name(member); }
 
 // ---- settings and plugins -----------------------------------------------------------------------
 
@@ -160,8 +158,7 @@ void App::check_resources() {
   // The queues of a RAM node take nothing of its disc.
   broker().alarms().holds().set_headroom(
       identity_.ram ? broker::Headroom() : monitor.disk_headroom(), monitor.memory_headroom());
-  broker().clients().rooms().bodies().set_excess(used -
-                                                 std::min(used, monitor.memory_alarm_level()));
+  broker().clients().rooms().bodies().set_excess(used - std::min(used, monitor.memory_alarm_level()));
   const auto report = [this](const char* resource, bool active) {
     if (!broker().alarms().set(settings_.node_name, resource, active)) return false;
     broker().events().alarm(settings_.node_name, resource, active);
@@ -242,9 +239,7 @@ void App::outlast_backlogs(std::function<void()> on_renewed) {
 
 Debts& App::debts() { return core_->stop_sequence().debts(); }
 
-std::string App::given_up() const {
-  return core_ ? core_->stop_sequence().given_up() : std::string();
-}
+std::string App::given_up() const { return core_ ? core_->stop_sequence().given_up() : std::string(); }
 
 // ---- the machine --------------------------------------------------------------------------------
 

@@ -1,12 +1,6 @@
 #pragma once
-// The catalogue's replica group on this node: the replica, the machine over the broker's catalogue,
-// and the proposer, driven by the loop. Alone in its cluster a node runs a group of one in the same
-// way.
-
-#include <functional>
-#include <memory>
-#include <optional>
-#include <string>
+// The catalogue's replica group on this node: the replica, the machine over the broker's catalogue, and the
+// proposer, driven by the loop. Alone in its cluster a node runs a group of one in the same way.
 
 #include "base/defaults/cluster.h"
 #include "base/scheduler.h"
@@ -18,6 +12,11 @@
 #include "cluster/replica/rollback_guard.h"
 #include "node/config/memory_sizes.h"
 #include "node/config/settings.h"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
 
 namespace warren::references {
 class BodyLinks;
@@ -34,13 +33,13 @@ struct GroupOptions {
   std::uint64_t cluster{1};
   std::uint64_t incarnation{1};  ///< grows with each start of the app
   std::uint64_t seed{1};
-  bool alone{true};        ///< the node knows of no other member
-  bool ram{false};         ///< listens only: never votes, never leads
-  bool takes_over{false};  ///< as AppIdentity::taking_over
+  bool alone{true};  ///< the node knows of no other member
+  bool ram{false};               ///< listens only: never votes, never leads
+  bool takes_over{false};        ///< as AppIdentity::taking_over
   std::function<std::vector<raft::NodeId>()> disc_nodes;  ///< as in AppIdentity
   std::function<Millis()> processor_ms;                   ///< as in replica::HealthOptions
-  membership::Standings::Source reported;                 ///< as in membership::MemberTable::Links
-  Millis replace_after_ms{0};                             ///< the same
+  membership::Standings::Source reported;  ///< as in membership::MemberTable::Links
+  Millis replace_after_ms{0};              ///< the same
   std::function<std::string(raft::NodeId)> name_of;  ///< members' names, for texts; "" = unknown
   Millis timeout_ms{defaults::kMetadataTimeoutMs};
   config::ClusterSettings cluster_settings;
@@ -52,8 +51,7 @@ struct GroupOptions {
 /// Call when the node's memory limit has changed.
 void resize_groups(replica::ReplicaNode& groups, const config::MemorySizes& sizes);
 
-/// Owner: the loop's thread. Order: construct, open(), then found() or join() unless has_group(),
-/// boot().
+/// Owner: the loop's thread. Order: construct, open(), then found() or join() unless has_group(), boot().
 class MetadataGroup final : private metadata::ProposerLink, private metadata::FenceLink {
  public:
   struct Links {
@@ -65,7 +63,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
     replica::Transport* metadata{nullptr};
     Logger& log;
     std::function<void(const Error&)> on_failure;
-    replica::MachineFactory queues;      ///< machines of the other groups that are found on disc
+    replica::MachineFactory queues;  ///< machines of the other groups that are found on disc
     replica::Transport* pipes{nullptr};  ///< null = no references to bodies are sent
     /// Gets the frames of the pipes, and null in the place of a lost one.
     std::function<void(raft::NodeId, const std::string*)> on_pipe_frame{};
@@ -81,29 +79,27 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   Result<void> found();
   /// First start of a node that was let into a cluster: its members send everything.
   Result<void> join();
-  /// Proposes that this node was restarted. When that is carried out, so is everything that was
-  /// committed before. Waits without limit; meanwhile `progress` is called about every ten seconds.
-  void boot(std::function<void(Result<void>)> done,
-            std::function<void(const std::string&)> progress);
+  /// Proposes that this node was restarted. When that is carried out, so is everything that was committed
+  /// before. Waits without limit; meanwhile `progress` is called about every ten seconds.
+  void boot(std::function<void(Result<void>)> done, std::function<void(const std::string&)> progress);
 
   /// `done` when every member that serves clients has carried it out.
   void propose(const std::vector<metadata::Command>& commands, metadata::ProposeDone done,
                const Requester& requester = {});
   /// This node's listeners open soon: changes wait for it from now on, until stop().
   void serve();
-  /// How long the group has had no majority, as this member sees it; 0 while it has one. After
-  /// `command_timeout_ms` changes fail at once, with the names of those who do not answer.
+  /// How long the group has had no majority, as this member sees it; 0 while it has one. After `command_timeout_ms` changes
+  /// fail at once, with the names of those who do not answer.
   Millis without_majority_ms() const;
-  /// For `suspect_max_ms` this member has had no majority, and those that it does not hear could be
-  /// one: clients are better served there.
+  /// For `suspect_max_ms` this member has had no majority, and those that it does not hear could be one: clients are
+  /// better served there.
   bool outvoted() const;
   /// True when another member may know of changes that this one has not carried out.
   bool may_be_behind() const;
   /// `done` when this node is not behind any more (true), or when that cannot be had.
   void catch_up(std::function<void(bool)> done);
   metadata::FreshnessGate& gate() { return gate_; }
-  /// The end of a loop turn: what was proposed and received in it. `all`: of every group at once,
-  /// since no other turn comes.
+  /// The end of a loop turn: what was proposed and received in it. `all`: of every group at once, since no other turn comes.
   void turn(bool all = false);
   /// No more answers; callers that wait are told so.
   void stop();
@@ -127,9 +123,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   const membership::MemberTable& table() const { return *table_; }
   const membership::Standings& standings() const { return table_->standings(); }
   /// Whether the member is worth asking: right after a start no peer is suspected yet.
-  bool answers(raft::NodeId node) const {
-    return standings().can(node, membership::Ability::answer);
-  }
+  bool answers(raft::NodeId node) const { return standings().can(node, membership::Ability::answer); }
   /// The highest of that member that this node has heard, or finds in the log; 0 = none.
   std::uint64_t incarnation_of(raft::NodeId member) const;
   DataRepair& repair() const { return *repair_; }
@@ -147,8 +141,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   const raft::Core* core() const { return replica_->core(kMetadataGroup); }
   std::unique_ptr<metadata::Machine> make_machine();
   bool alone() const;
-  metadata::ProposeDone after_sweep(const std::vector<metadata::Command>& commands,
-                                    metadata::ProposeDone done);
+  metadata::ProposeDone after_sweep(const std::vector<metadata::Command>& commands, metadata::ProposeDone done);
   void answer_swept();
   void arm();
   void tick();
@@ -160,8 +153,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   }
 
   // ---- metadata::ProposerLink, FenceLink
-  void append(raft::Term term, std::string batch,
-              std::function<void(const Error&)> failed) override;
+  void append(raft::Term term, std::string batch, std::function<void(const Error&)> failed) override;
   void send(raft::NodeId to, std::string frame) override;
   bool suspected(raft::NodeId peer) const override { return replica_->peers().suspected(peer); }
   void want_flush() override { links_.loop.want_turn(); }
@@ -186,8 +178,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   std::unique_ptr<replica::RollbackGuard> guard_;
   metadata::Machine* machine_{nullptr};
   std::function<void(const std::string&)> progress_;
-  std::vector<std::pair<metadata::Command, std::function<void()>>>
-      sweeping_;  ///< deletions and their answers
+  std::vector<std::pair<metadata::Command, std::function<void()>>> sweeping_;  ///< deletions and their answers
   Millis progress_at_{0};
   Millis no_majority_since_{0};  ///< 0 = there is one
   bool given_up_{false};         ///< who waited for it was told

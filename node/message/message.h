@@ -3,6 +3,9 @@
 // blocks. A block holds what one channel published in one loop turn; queues refer into it. The
 // bytes of a block are the body of a log entry as they stand.
 
+#include "base/assert.h"
+#include "base/block.h"
+
 #include <bit>
 #include <compare>
 #include <cstddef>
@@ -10,25 +13,21 @@
 #include <cstring>
 #include <string_view>
 
-#include "base/assert.h"
-#include "base/block.h"
-
 namespace warren::broker {
 
 static_assert(std::endian::native == std::endian::little, "records are stored little-endian");
 
 inline constexpr std::uint64_t kNoExpiration = ~std::uint64_t{0};
-/// Room that a block has in front of its messages, for the head of the log entry
-/// (Block::put_in_front).
+/// Room that a block has in front of its messages, for the head of the log entry (Block::put_in_front).
 inline constexpr std::uint16_t kEntryFront = 64;
 /// The longest exchange name and the longest routing key that a record holds.
 inline constexpr std::size_t kMaxNameBytes = 255;
 
 enum MessageFlags : std::uint8_t {
-  kPersistent = 1,    ///< delivery_mode 2
-  kHasHeaders = 2,    ///< the headers property is present
-  kDeadLettered = 4,  ///< published by dead-lettering: its x-death is the broker's own (PUB-15)
-  kHasBcc = 8,        ///< the headers name BCC: taken out at delivery (PUB-14)
+  kPersistent = 1,   ///< delivery_mode 2
+  kHasHeaders = 2,   ///< the headers property is present
+  kDeadLettered = 4, ///< published by dead-lettering: its x-death is the broker's own (PUB-15)
+  kHasBcc = 8,       ///< the headers name BCC: taken out at delivery (PUB-14)
   kRemembered = 16,  ///< no message, but the key of one that left the queue of an exchange (QUE-37)
   kHasSource = 32,   ///< a MessageSource ends the record
   kAllCopies = 64,   ///< confirmed when every copy of the queue has it on disc (D5)
@@ -52,13 +51,12 @@ inline std::size_t native_bytes(const NativeSection& native) {
   return NativeSection::kFront + native.bytes.size();
 }
 
-/// Where a message waited before: in the queue of an exchange that held it back. A new leader of
-/// that queue may send it again; the queues that it goes to know it by this (transfers.h).
+/// Where a message waited before: in the queue of an exchange that held it back. A new leader of that
+/// queue may send it again; the queues that it goes to know it by this (transfers.h).
 struct MessageSource {
-  std::uint64_t queue;     ///< its uid
-  std::uint64_t position;  ///< in it
-  std::uint64_t
-      timestamp_ms;  ///< of its arrival there: a queue that lost its end gives positions again
+  std::uint64_t queue;         ///< its uid
+  std::uint64_t position;      ///< in it
+  std::uint64_t timestamp_ms;  ///< of its arrival there: a queue that lost its end gives positions again
   auto operator<=>(const MessageSource&) const = default;
 };
 
@@ -69,16 +67,15 @@ inline constexpr std::size_t kArrivalBytes = 6;
 
 /// Fixed front of a record; exchange, routing key, properties and body follow without gaps.
 struct RecordHeader {
-  std::uint32_t record_size;  ///< bytes, this header included
+  std::uint32_t record_size;     ///< bytes, this header included
   std::uint32_t body_size;
-  std::uint32_t props_size;  ///< property flags (2 bytes and more) and values, as on the wire
+  std::uint32_t props_size;      ///< property flags (2 bytes and more) and values, as on the wire
   std::uint8_t exchange_size;
   std::uint8_t routing_key_size;
-  std::uint8_t priority;  ///< the property, 0 when absent
-  std::uint8_t flags;     ///< MessageFlags
-  std::uint64_t
-      timestamp_ms;  ///< wall time of arrival, by the clock of the queue's node; and a RestoreMark
-  std::uint64_t expiration_ms;  ///< the property, relative to arrival; kNoExpiration
+  std::uint8_t priority;         ///< the property, 0 when absent
+  std::uint8_t flags;            ///< MessageFlags
+  std::uint64_t timestamp_ms;    ///< wall time of arrival, by the clock of the queue's node; and a RestoreMark
+  std::uint64_t expiration_ms;   ///< the property, relative to arrival; kNoExpiration
 };
 static_assert(sizeof(RecordHeader) == 32);
 
@@ -100,12 +97,8 @@ class MessageView {
   std::uint8_t priority() const { return static_cast<std::uint8_t>(at_[14]); }
   std::uint8_t flags() const { return static_cast<std::uint8_t>(at_[15]); }
   bool persistent() const { return (flags() & kPersistent) != 0; }
-  std::uint64_t timestamp_ms() const {
-    return u64(16) & ((std::uint64_t{1} << 8 * kArrivalBytes) - 1);
-  }
-  RestoreMark restore_mark() const {
-    return static_cast<RestoreMark>(u64(16) >> 8 * kArrivalBytes);
-  }
+  std::uint64_t timestamp_ms() const { return u64(16) & ((std::uint64_t{1} << 8 * kArrivalBytes) - 1); }
+  RestoreMark restore_mark() const { return static_cast<RestoreMark>(u64(16) >> 8 * kArrivalBytes); }
   std::uint64_t expiration_ms() const { return u64(24); }
   std::string_view exchange() const {
     return {at_ + sizeof(RecordHeader), static_cast<std::uint8_t>(at_[12])};
@@ -132,8 +125,7 @@ class MessageView {
   }
   /// The positions that the record takes in a stream. Only a pack of entries takes several.
   std::uint32_t positions() const {
-    if (!has_native()) [[likely]]
-      return 1;
+    if (!has_native()) [[likely]] return 1;
     const NativeSection section = native();
     std::uint32_t count = 1;
     if (section.format == NativeFormat::stream_entries && section.bytes.size() >= sizeof count)
@@ -157,8 +149,7 @@ class MessageView {
                                std::uint64_t{h.props_size} + h.body_size +
                                ((h.flags & kHasSource) != 0 ? sizeof(MessageSource) : 0);
     if (h.record_size > bytes.size() || h.props_size < 2) return false;
-    if ((h.flags & kHasNative) == 0) [[likely]]
-      return h.record_size == need;
+    if ((h.flags & kHasNative) == 0) [[likely]] return h.record_size == need;
     if (h.record_size < need + NativeSection::kFront) return false;
     // A format of a later release is no damage: its record is stored and passed on as it is.
     const NativeSection native = MessageView(bytes.data()).native();
@@ -189,7 +180,8 @@ inline std::size_t record_bytes(std::size_t exchange, std::size_t key, std::size
   return sizeof(RecordHeader) + exchange + key + props + body;
 }
 inline char* append_record(Block& block, RecordHeader h, std::string_view exchange,
-                           std::string_view key, std::string_view props, std::size_t body_room) {
+                           std::string_view key, std::string_view props,
+                           std::size_t body_room) {
   WARREN_ASSERT(exchange.size() <= kMaxNameBytes && key.size() <= kMaxNameBytes);
   h.exchange_size = static_cast<std::uint8_t>(exchange.size());
   h.routing_key_size = static_cast<std::uint8_t>(key.size());
@@ -203,8 +195,8 @@ inline char* append_record(Block& block, RecordHeader h, std::string_view exchan
     ((std::memcpy(at, &fields, sizeof fields), at += sizeof fields), ...);
     static_assert((sizeof fields + ...) == sizeof(RecordHeader));
   };
-  put(h.record_size, h.body_size, h.props_size, h.exchange_size, h.routing_key_size, h.priority,
-      h.flags, h.timestamp_ms, h.expiration_ms);
+  put(h.record_size, h.body_size, h.props_size, h.exchange_size, h.routing_key_size, h.priority, h.flags,
+      h.timestamp_ms, h.expiration_ms);
   std::memcpy(at, exchange.data(), exchange.size());
   at += exchange.size();
   std::memcpy(at, key.data(), key.size());

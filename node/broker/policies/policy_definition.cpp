@@ -113,17 +113,10 @@ const PolicyKey* find_key(std::string_view name) {
 
 /// Configuration tools send texts, and convert only the keys of RabbitMQ that they know. Those keys
 /// refuse a text, as they do in RabbitMQ.
-constexpr std::string_view kKeysTakingTexts[] = {"consumer-disconnected-timeout",
-                                                 "delayed-retry-max",
-                                                 "delayed-retry-min",
-                                                 "group-window",
-                                                 "max-delivery-rate",
-                                                 "max-unacked",
-                                                 "min-confirm-discs",
-                                                 "protected",
-                                                 "replicas",
-                                                 "stuck-after",
-                                                 "x-message-deduplication"};
+constexpr std::string_view kKeysTakingTexts[] = {
+    "consumer-disconnected-timeout", "delayed-retry-max", "delayed-retry-min", "group-window",
+    "max-delivery-rate", "max-unacked", "min-confirm-discs", "protected", "replicas", "stuck-after",
+    "x-message-deduplication"};
 
 /// The number or switch that the value spells, if it is a text and the key takes such texts.
 std::optional<value> value_in_text(std::string_view key, const value& v) {
@@ -198,8 +191,7 @@ Result<void> check_grouping(const PolicyDefinition& definition) {
   const bool groups = definition.contains("group-by");
   if (!groups && definition.contains("group-window"))
     return refused("group-window needs group-by in the same policy");
-  if (const value* end = definition.if_contains("requeue-to");
-      groups && end != nullptr && end->get_string() == "back")
+  if (const value* end = definition.if_contains("requeue-to"); groups && end != nullptr && end->get_string() == "back")
     return refused("requeue-to 'back' would break the order that group-by keeps");
   return {};
 }
@@ -226,8 +218,8 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
     const PolicyKey* key = find_key({name.data(), name.size()});
     const std::optional<value> spelled = value_in_text(key->name, v);
     if (!accepts(key->values, spelled ? *spelled : v))
-      return refused(
-          fmt::format("{} is not a valid {} ({})", warren::json_text(v), key->noun, key->name));
+      return refused(fmt::format("{} is not a valid {} ({})", warren::json_text(v), key->noun,
+                                 key->name));
     if (spelled) v = *spelled;
   }
   if (auto ok = check_mirroring(*object); !ok) return ok.error();

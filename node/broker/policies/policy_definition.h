@@ -1,20 +1,19 @@
 #pragma once
 // The definition of a policy: a JSON object of known keys. Parsing and validation; pure.
 
+#include "base/result.h"
+#include "cluster/metadata/catalogue.h"
+
 #include <boost/json/object.hpp>
+
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "base/result.h"
-#include "cluster/metadata/catalogue.h"
-
 namespace warren::broker {
 
-/// When a message is confirmed: as a policy says (confirm-after), or the message itself
-/// (x-confirm-after).
-inline constexpr std::string_view kConfirmClasses[] = {"leader", "majority-memory", "majority-disc",
-                                                       "all-disc"};
+/// When a message is confirmed: as a policy says (confirm-after), or the message itself (x-confirm-after).
+inline constexpr std::string_view kConfirmClasses[] = {"leader", "majority-memory", "majority-disc", "all-disc"};
 
 using PolicyDefinition = boost::json::object;
 

@@ -1,9 +1,5 @@
 #include "node/broker/policies/queue_arguments.h"
 
-#include <fmt/format.h>
-
-#include <algorithm>
-
 #include "base/error_cause.h"
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
@@ -12,6 +8,10 @@
 #include "cluster/metadata/inert.h"
 #include "node/message/group_key.h"
 #include "node/queues/stream/stream_start.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
 
 namespace warren::broker {
 
@@ -47,10 +47,10 @@ Finding check_number(const Values& values, const FieldValue& value) {
 Finding check_text(const Values& values, const FieldValue& value) {
   const auto* text = std::get_if<std::string>(&value.v);
   if (text == nullptr) return unacceptable(value);
-  const bool good = values.kind == Kind::age        ? parse_max_age_ms(*text).has_value()
+  const bool good = values.kind == Kind::age    ? parse_max_age_ms(*text).has_value()
                     : values.kind == Kind::group_by ? parse_group_by(*text).has_value()
-                    : values.kind == Kind::word     ? std::ranges::count(values.words, *text) > 0
-                                                    : text->size() <= values.most;
+                    : values.kind == Kind::word ? std::ranges::count(values.words, *text) > 0
+                                                : text->size() <= values.most;
   return good ? std::nullopt : Finding(fmt::format(fmt::runtime(values.refusal), *text));
 }
 
@@ -91,10 +91,10 @@ Result<void> check_properties(const QueueDef& def) {
                       : !def.durable  ? "non-durable"
                                       : nullptr;
   if (def.type == QueueType::classic || wrong == nullptr) return {};
-  return make_error(
-      Errc::invalid_argument,
-      fmt::format("invalid property '{}' for queue '{}' in vhost '{}'", wrong, def.name, def.vhost),
-      Cause::invalid_queue_property);
+  return make_error(Errc::invalid_argument,
+                    fmt::format("invalid property '{}' for queue '{}' in vhost '{}'", wrong,
+                                def.name, def.vhost),
+                    Cause::invalid_queue_property);
 }
 
 }  // namespace
@@ -131,8 +131,7 @@ Result<QueueType> queue_type_of(const QueueDef& def, std::string_view vhost_defa
 Result<void> validate_queue_arguments(const QueueDef& def) {
   // A client could escape the limits of an operator policy with it.
   if (metadata::is_inert(def.arguments))
-    return refused(metadata::kInertArgument, def,
-                   "only a restore or an import of definitions may set it");
+    return refused(metadata::kInertArgument, def, "only a restore or an import of definitions may set it");
   if (const FieldValue* dlx = def.arguments.find("x-dead-letter-exchange");
       dlx != nullptr && !std::holds_alternative<std::string>(dlx->v))
     return make_error(
@@ -166,12 +165,9 @@ Result<void> validate_queue_arguments(const QueueDef& def) {
 
 Result<void> validate_exchange_arguments(const metadata::ExchangeDef& def) {
   if (metadata::is_inert(def.arguments))
-    return make_error(
-        Errc::invalid_argument,
-        fmt::format(
-            "invalid arg '{}' for exchange '{}' in vhost '{}': only a restore or an import of "
-            "definitions may set it",
-            metadata::kInertArgument, def.name, def.vhost));
+    return make_error(Errc::invalid_argument,
+                      fmt::format("invalid arg '{}' for exchange '{}' in vhost '{}': only a restore or an import of "
+                                  "definitions may set it", metadata::kInertArgument, def.name, def.vhost));
   const FieldValue* alternate = def.arguments.find("alternate-exchange");
   if (alternate == nullptr || std::holds_alternative<std::string>(alternate->v)) return {};
   return make_error(
@@ -189,17 +185,12 @@ Result<void> check_equivalence(const QueueDef& existing, const QueueDef& request
 }
 
 QueueDef relaxed_declaration(const QueueDef& existing, const QueueDef& requested) {
-  if (existing.type != QueueType::quorum || requested.type != QueueType::classic ||
-      requested.exclusive)
-    return requested;
+  if (existing.type != QueueType::quorum || requested.type != QueueType::classic || requested.exclusive) return requested;
   QueueDef relaxed = existing;
-  for (const char* name :
-       {"x-expires", "x-message-ttl", "x-dead-letter-exchange", "x-dead-letter-routing-key",
-        "x-max-length", "x-max-length-bytes", "x-single-active-consumer", "x-group-by"}) {
-    std::erase_if(relaxed.arguments.entries(),
-                  [&](const auto& entry) { return entry.first == name; });
-    if (const FieldValue* value = requested.arguments.find(name))
-      relaxed.arguments.set(name, *value);
+  for (const char* name : {"x-expires", "x-message-ttl", "x-dead-letter-exchange", "x-dead-letter-routing-key",
+                           "x-max-length", "x-max-length-bytes", "x-single-active-consumer", "x-group-by"}) {
+    std::erase_if(relaxed.arguments.entries(), [&](const auto& entry) { return entry.first == name; });
+    if (const FieldValue* value = requested.arguments.find(name)) relaxed.arguments.set(name, *value);
   }
   return relaxed;
 }
