@@ -222,6 +222,16 @@ TEST_F(HistoryCheckerTest, AMissingBindingExplainsOnlyTheMessagesOfItsTime) {
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(HistoryCheckerTest, AnAlarmMayBlockAPublishThatAStallHasKeptUnread) {
+  publish(10).wants_confirm = false;
+  close(0, 12);
+  set_fault(Fault::Kind::stall, {1}, 9, 20);
+  history.faults.push_back({Fault::Kind::alarm, {0}, {15 * kSecond, 20 * kSecond}});
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  history.faults.front().nodes = {0};
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(HistoryCheckerTest, ARejectedMessageMustReachItsDeadLetterQueueOnce) {
   queue().dead_letter_queue = 1;
   publish(5);

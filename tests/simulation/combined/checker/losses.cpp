@@ -25,9 +25,15 @@ Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
   constexpr int kTurnsUntilRead = 20;
   const Micros read_at =
       message.sent_at() + kClientLatency + kTurnsUntilRead * evidence.history.full_turn;
+  // A stalled node reads nothing, so an alarm that begins later in the stall may come first.
+  Micros resumed_at = read_at;
+  for (const Fault* fault : faults)
+    if (fault->kind == Fault::Kind::stall && fault->nodes.contains(connection.node) &&
+        fault->span.begin <= read_at)
+      resumed_at = std::max(resumed_at, fault->span.end);
   for (const Fault* fault : faults) {
     if (fault->kind == Fault::Kind::alarm && connection.open.end <= fault->span.end + kTransit &&
-        read_at >= fault->span.begin)
+        resumed_at >= fault->span.begin)
       return "without a confirm, and its blocked publisher left";
     if (fills_waiting_room(evidence, *fault, message) &&
         connection.open.end <= fault->span.end + kRecovery)
