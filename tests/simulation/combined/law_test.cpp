@@ -86,6 +86,16 @@ TEST_F(LawTest, AStreamGetsADeadLetterOnceThroughAFault) {
   EXPECT_EQ(broken(), "transfer-is-stored-once");
 }
 
+TEST_F(LawTest, AMoveThatIsRepeatedAfterAFaultStoresItsMessageOnce) {
+  publish(5);
+  for (const int at : {10, 20}) {
+    history.removals.push_back({0, 0, kNever, history.messages.size()});
+    publish(at).queues = {1};
+    deliver(history.messages.size() - 1, at).queue = 1;
+    EXPECT_EQ(broken(), at == 10 ? "" : "transfer-is-stored-once");
+  }
+}
+
 TEST_F(LawTest, TheCountersShowEachAcknowledgementAndNoUnaskedDeparture) {
   publish(5);
   deliver(0, 6);

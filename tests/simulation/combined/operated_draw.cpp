@@ -15,6 +15,7 @@ class OperatedFlowDraw {
     if (way == Way::commit) {
       add_flow_with_commits(prng, plan);
       flow().publishers.front().transient_percent = 0;
+      flow().has_large_commits = prng.chance(1, 2);
       // A backup reads the queues in the order of their names.
       if (prng.chance(1, 2)) queue(source()).name = flow().name + "q9";
       return;

@@ -109,6 +109,8 @@ struct Flow {
   std::vector<QueueId> result_queues{};
   /// The operator cancels and releases its delayed messages, some of which are due after the run.
   bool has_delay_operator{false};
+  /// Half of its commits have many results with mixed priorities, and so need several parcels.
+  bool has_large_commits{false};
   std::string letter_exchange{};        ///< Without it, dead letters use the default exchange.
   bool is_backed_up{false};             ///< The operator backs all its queues up together.
   std::vector<std::string> switches{};  ///< the names of those that an operated run has drawn

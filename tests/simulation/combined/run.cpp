@@ -44,7 +44,13 @@ class Run {
         accounts_(history),
         site_(world, plan.layout.nodes + plan.layout.spares),
         scene_{world, site_, sockets_, history, plan} {
-    scene_.hurry_clients = [this] { hurry_all(clients_); };
+    // The second time meets the last steps of an operation that needs several syncs.
+    scene_.hurry_clients = [this] {
+      hurry_all(clients_);
+      world_.after(world_.prng.between(0, 4'000 + 2 * plan_.sync_time), [this] {
+        if (scene_.phase == Phase::traffic) hurry_all(clients_);
+      });
+    };
   }
 
   Verdict play() {

@@ -26,11 +26,14 @@ bool is_delivered_again(const Evidence& evidence, const Delivery& job) {
 /// Whether each result may have ended with its queue or in a purge before a worker saw it.
 bool may_hide_its_results(const Evidence& evidence, const Commit& commit) {
   const auto may_be_emptied = [&](QueueId queue) {
-    return evidence.may_be_absent(queue, {commit.sent_at, kNever}) ||
-           std::ranges::any_of(evidence.history.requests, [&](const Request& request) {
-             return request.queue == queue && request.kind == Request::Kind::purge &&
-                    request.succeeded_at >= commit.sent_at;
-           });
+    const auto removes_result = [&](const Request& request) {
+      const bool is_restored = request.is_rescue && request.succeeded_at != kNever &&
+                               evidence.is_calm({commit.sent_at, request.succeeded_at});
+      return request.queue == queue && request.succeeded_at >= commit.sent_at && !is_restored &&
+             (request.kind == Request::Kind::purge || request.kind == Request::Kind::delete_queue);
+    };
+    return evidence.may_be_absent(queue, evidence.in_flight(commit.sent_at)) ||
+           std::ranges::any_of(evidence.history.requests, removes_result);
   };
   return std::ranges::all_of(commit.results, [&](MessageId result) {
     return std::ranges::all_of(evidence.history.messages[result].queues, may_be_emptied);

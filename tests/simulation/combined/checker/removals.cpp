@@ -43,6 +43,14 @@ void check_taken_message(const Evidence& evidence, const Removal& removal, Queue
   if (copies_sent(evidence, queue, removal.message) != 1 ||
       !has_only_sent_copies(evidence, queue, history.messages[removal.message]))
     return;
+  const auto has_arrived = [&](const Removal& each) {
+    return each.message == removal.message && each.queue == queue && each.copy &&
+           first_seen_at(history, *each.copy) != kNever;
+  };
+  if (history.is_operated && std::ranges::count_if(history.removals, has_arrived) > 1)
+    verdict.violations.emplace(
+        "transfer-is-stored-once",
+        "two moves have arrived:" + evidence.describe(queue, removal.message));
   for (const Delivery* delivery : evidence.deliveries(queue, removal.message))
     if (delivery->at > evidence.in_flight(gone_at).end)
       verdict.violations.emplace("taken-stays-gone",

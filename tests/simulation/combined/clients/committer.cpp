@@ -22,7 +22,7 @@ Committer::Send sender_in_amqp(shovel::Client& amqp) {
 std::size_t Committer::draw_result_count(bool settles) {
   Prng& prng = scene_.world.prng;
   if (scene_.phase != Phase::traffic) return 1;
-  if (prng.chance(1, 30)) return 15;
+  if (prng.chance(1, flow_.has_large_commits ? 2 : 30)) return 15;
   return settles ? pick<std::size_t>(prng, {0, 1, 1, 1, 2, 3}) : pick<std::size_t>(prng, {1, 2, 3});
 }
 
@@ -31,8 +31,11 @@ std::vector<QueueId> Committer::draw_route(bool settles) {
   if (scene_.phase != Phase::traffic) return {flow_.result_queues.front()};
   std::vector<QueueId> route;
   for (int count = has_cc_ ? pick(prng, {1, 1, 1, 2, 3}) : 1; count > 0; --count) {
-    const QueueId queue = prng.chance(1, settles ? 12 : 6) ? flow_.queues.front().id
-                                                           : pick(prng, flow_.result_queues);
+    const QueueId queue = prng.chance(1, flow_.has_large_commits ? 100
+                                         : settles               ? 12
+                                                                 : 6)
+                              ? flow_.queues.front().id
+                              : pick(prng, flow_.result_queues);
     if (std::ranges::count(route, queue) == 0) route.push_back(queue);
   }
   return route;
@@ -85,6 +88,7 @@ std::function<void()> Committer::prepare_commit(const Send& send, ConnectionId c
     result.is_persistent =
         commit.results.empty() || !world.prng.chance(style.transient_percent, 100);
     if (style.sets_message_ids) result.message_id = "result";
+    if (flow_.has_large_commits) result.priority = pick<std::uint8_t>(world.prng, {0, 5});
     result.commit = id;
     commit.results.push_back(publish(send, std::move(result), route));
   }

@@ -38,7 +38,12 @@ class Worker final : public AmqpClient {
     work_and_flush();
     is_hurried_ = false;
   }
-  void on_error(const std::string& why) override { committer_.on_error(why); }
+  void on_error(const std::string& why) override {
+    committer_.on_error(why);
+    // A prompt new consumer would keep the queue that the broker has taken for unused.
+    if (queue_.lifetime == Queue::Lifetime::auto_delete && why.find("cancelled") != why.npos)
+      starts_at_ = world_.now() + world_.prng.between(0, 40 * kSecond);
+  }
 
   void on_open() override {
     jobs_.clear();
@@ -176,7 +181,7 @@ class Worker final : public AmqpClient {
   const QueueId queue_id_;
   const Queue& queue_;
   const WorkerPlan& plan_;
-  const Micros starts_at_;
+  Micros starts_at_;
   Committer committer_;
   std::deque<Job> jobs_;
   Micros job_ends_at_{0};

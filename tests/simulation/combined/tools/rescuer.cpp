@@ -39,9 +39,10 @@ class QueueRescuer final : public ApiUser {
 
   /// Runs `step` on each node, unless the stage has changed before a stalled node gets to it.
   void on_each_node(const std::function<void(whole_nodes::App&)>& step) {
+    const Millis delay = world_.prng.between(0, 5 + 2 * scene_.plan.sync_time / 1'000);
     for (const Machine* machine : scene_.site.machines())
       if (whole_nodes::App* app = machine->app())
-        app->loop().defer([this, app, step, stage = stage_, outage = outage_] {
+        app->loop().after(delay, [this, app, step, stage = stage_, outage = outage_] {
           if (stage != stage_ || outage != outage_ || app->core().is_stopping()) return;
           step(*app);
           app->want_turn();
