@@ -11,7 +11,9 @@
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/policies/policy_keys.h"
 #include "node/broker/routing/exchange_types.h"
+#include "node/control/admin.h"
 #include "node/wire/amqp091/methods.h"
+#include "tests/simulation/combined/operated_draw.h"
 #include "tests/simulation/combined/queue_versions.h"
 #include "tests/simulation/combined/run.h"
 
@@ -182,7 +184,7 @@ TEST_F(DrawTest, TheClientsSendEachRequestOfAmqp) {
   constexpr const char* kNoMessages = "It does not act on messages.";
   constexpr const char* kOfRecovery =
       "A worker cannot tell which deliveries on their way it returns.";
-  constexpr const char* kOfExchanges = "The checker does not know when an exchange is missing.";
+  constexpr const char* kOfExchanges = "Only an operated run takes the route of an exchange away.";
   const RowReasons reasons{{"ConnectionStart", kOfServer},
                            {"ConnectionSecure", kOfServer},
                            {"ConnectionTune", kOfServer},
@@ -270,6 +272,14 @@ bool has_queue_with(const Plan& plan, const std::function<bool(const QueuePlan&)
       plan.flows, [&test](const Flow& flow) { return std::ranges::any_of(flow.queues, test); });
 }
 
+/// A row of the table has the method, the path, the rights and the handler, and may have more.
+std::string handler_of(const std::string& route) {
+  std::istringstream columns(route);
+  std::string word;
+  for (int n = 0; n < 4; ++n) columns >> word;
+  return word.substr(0, word.find(','));
+}
+
 /// The rows are the handlers of the routes that change a queue or an exchange, or show messages.
 TEST_F(DrawTest, EachRouteOfTheHttpApiThatActsOnMessagesIsDrawn) {
   constexpr const char* kOfAmqp =
@@ -282,7 +292,7 @@ TEST_F(DrawTest, EachRouteOfTheHttpApiThatActsOnMessagesIsDrawn) {
     const auto has = [&route](const char* part) { return route.find(part) != std::string::npos; };
     if ((has("\"/queues/") || has("\"/exchanges/")) &&
         (!route.starts_with("GET") || has("messages") || has("groups")))
-      rows.insert(route.substr(route.rfind(' ') + 1));
+      rows.insert(handler_of(route));
   }
   for_each_plan([&drawn](const Plan& plan) {
     const auto add_if = [&drawn](bool is_drawn, const RowNames& handlers) {
@@ -301,17 +311,101 @@ TEST_F(DrawTest, EachRouteOfTheHttpApiThatActsOnMessagesIsDrawn) {
     add_if(plan.has_observer, {"browse_messages", "list_message_groups"});
     add_if(plan.alteration_seed != 0, {"alter_queue"});
   });
-  expect_drawn_or_excused(
-      rows, drawn,
-      {{"put_queue", kOfAmqp},
-       {"put_exchange", kOfAmqp},
-       {"delete_exchange", "The checker does not know when an exchange is missing."},
-       {"queue_actions", "It does not act on messages."},
-       {"add_copy", kOfCopies},
-       {"delete_copy", kOfCopies},
-       {"grow_replicas", kOfCopies},
-       {"shrink_replicas", kOfCopies},
-       {"move_leader", kOfCopies}});
+  expect_drawn_or_excused(rows, drawn,
+                          {{"put_queue", kOfAmqp},
+                           {"put_exchange", kOfAmqp},
+                           {"delete_exchange", kOfAmqp},
+                           {"queue_actions", "It does not act on messages."},
+                           {"add_copy", kOfCopies},
+                           {"delete_copy", kOfCopies},
+                           {"grow_replicas", kOfCopies},
+                           {"shrink_replicas", kOfCopies},
+                           {"move_leader", kOfCopies}});
+}
+
+void add_drawn_methods(const Plan& plan, RowNames& drawn) {
+  const auto add_if = [&drawn](bool is_drawn, const RowNames& methods) {
+    if (is_drawn) drawn.insert(methods.begin(), methods.end());
+  };
+  const auto has_fault = [&plan](Fault::Kind kind) {
+    return std::ranges::count(plan.faults, kind) != 0;
+  };
+  add_if(has_fault(Fault::Kind::stop), {"stop", "shutdown", "stop_app", "start_app"});
+  add_if(has_fault(Fault::Kind::drain), {"drain", "revive"});
+  add_if(has_fault(Fault::Kind::alarm), {"set_resource_alarm"});
+  add_if(plan.brake >= Fault::Brake::stored_bytes, {"set_vhost_limits", "clear_vhost_limits"});
+  add_if(plan.empties_a_node, {"empty_node"});
+  add_if(plan.alteration_seed != 0, {"alter_queue"});
+  for (const Flow& flow : plan.flows) {
+    add_if(flow.has_delay_operator,
+           {"cancel_delayed_messages", "release_delayed_messages", "delayed_batch"});
+    for (const QueuePlan& queue : flow.queues) {
+      add_if(std::ranges::count(queue.requests, Request::Kind::purge) != 0, {"purge_queue"});
+      add_if(std::ranges::count(queue.requests, Request::Kind::delete_queue) != 0,
+             {"delete_queue"});
+      add_if(queue.is_paused, {"pause_queue", "resume_queue"});
+      add_if(queue.failure != QueuePlan::Failure::never, {"fail_queue", "retry_queue"});
+      add_if(queue.loses_messages_to_operator,
+             {"move_messages", "send_back_dead_letters", "send_back_batch"});
+      add_if(!queue.policy_limits.empty(),
+             queue.has_operator_policy ? RowNames{"set_operator_policy", "clear_operator_policy"}
+                                       : RowNames{"set_policy", "clear_policy"});
+      add_if(plan.queues[queue.id].shovelled_to.has_value(), {"set_parameter"});
+    }
+  }
+}
+
+RowReasons reasons_of_undrawn_methods() {
+  const std::vector<std::pair<const char*, const char*>> groups{
+      {"It does not act on messages.",
+       "add_user put_user delete_user change_password clear_password set_user_tags "
+       "set_user_limits clear_user_limits set_permissions set_permissions_globally "
+       "clear_permissions set_topic_permissions clear_topic_permissions add_vhost "
+       "update_vhost_metadata set_vhost_tags enable_vhost_deletion_protection "
+       "disable_vhost_deletion_protection enable_auth_attempt_source_tracking "
+       "disable_auth_attempt_source_tracking clear_auth_backend_cache "
+       "reset_node_auth_attempt_metrics set_env set_log_level rotate_logs plugins_changed "
+       "reset_samples set_global_parameter clear_global_parameter set_cluster_name "
+       "backup_started backup_finished backup_failed restore_started restore_finished "
+       "restore_failed remove_classic_queue_mirroring_from_policies node_changed "
+       "suspend_listeners resume_listeners enable_feature_flag"},
+      {"Its effect on messages is that of a fault or an alarm, which the seeds draw.",
+       "close_connection close_all_connections close_all_user_connections restart_vhost "
+       "set_vm_memory_high_watermark set_disk_free_limit"},
+      {"It only moves copies or leaders, which policies and the balancer do here.",
+       "add_member delete_member add_replica delete_replica grow grow_to_count shrink rebalance "
+       "transfer_leadership post_upgrade restart_stream pause_balancing resume_balancing "
+       "set_balancing_rate force_checkpoint"},
+      {"The worlds of members, whole nodes and queues change the membership and repair copies.",
+       "join_cluster member_join member_leave reset force_reset change_cluster_node_type "
+       "update_cluster_nodes rename_cluster_node forget_cluster_node force_boot go_on_alone "
+       "force_recover member_recover_copy member_salvage_copy repair_queue scrub copy_digests "
+       "set_copy_aside"},
+      {"It needs two clusters, as in the worlds of the standby and the migration.",
+       "migrate standby_credential standby_follow standby_promote standby_switchover "
+       "standby_detach restart_federation_link"},
+      {"It changes messages or their routes, but no operator of a run uses it yet.",
+       "delete_vhost clear_parameter delete_shovel restart_shovel activate_queue "
+       "import_definitions set_compat_level set_stream_retention_policy add_super_stream "
+       "delete_super_stream reset_offset delete_mqtt_session "
+       "clear_retained_messages load_mqtt_state trace_on trace_off"}};
+  RowReasons reasons;
+  for (const auto& [reason, methods] : groups) {
+    std::istringstream names(methods);
+    for (std::string name; names >> name;) reasons[name] = reason;
+  }
+  return reasons;
+}
+
+TEST_F(DrawTest, EachControlMethodThatChangesSomethingIsDrawn) {
+  RowNames rows, drawn;
+  for (const auto& [name, method] : server::admin_methods())
+    if (method.effect != server::Effect::reads) rows.insert(name);
+  for_each_plan([&drawn](const Plan& plan) { add_drawn_methods(plan, drawn); });
+  Prng prng(1);
+  for (std::uint64_t n = 0; n < kSeeds; ++n)
+    add_drawn_methods(draw_operated_plan(prng, default_switches()), drawn);
+  expect_drawn_or_excused(rows, drawn, reasons_of_undrawn_methods());
 }
 
 }  // namespace

@@ -96,24 +96,24 @@ std::string Switch::name() const {
                      kActs.at(static_cast<std::size_t>(act)));
 }
 
-std::span<const Switch> all_switches() { return kSwitchTable; }
+std::vector<Switch> default_switches() {
+  std::vector<Switch> on(kSwitchTable.begin(), kSwitchTable.end());
+  std::erase_if(on, [](const Switch& row) { return row.is_off_for != nullptr; });
+  return on;
+}
 
 std::vector<Switch> chosen_switches() {
   std::vector<Switch> chosen;
-  const auto add = [&chosen](const auto& is_wanted) {
-    const std::size_t before = chosen.size();
-    std::ranges::copy_if(kSwitchTable, std::back_inserter(chosen), is_wanted);
-    return chosen.size() != before;
-  };
   const char* const wanted = std::getenv("WARREN_DRAW");
   std::istringstream words(wanted != nullptr ? wanted : "");
-  for (std::string word; std::getline(words, word, ',');)
-    if (!add([&word](const Switch& row) {
-          return word == "all" || row.name() == word || row.name().starts_with(word + "/");
-        }))
-      throw Violation{"simulator", "WARREN_DRAW names no switch with " + word};
-  if (chosen.empty()) add([](const Switch& row) { return row.is_off_for == nullptr; });
-  return chosen;
+  for (std::string word; std::getline(words, word, ',');) {
+    const std::size_t before = chosen.size();
+    std::ranges::copy_if(kSwitchTable, std::back_inserter(chosen), [&word](const Switch& row) {
+      return word == "all" || row.name() == word || row.name().starts_with(word + "/");
+    });
+    if (chosen.size() == before) throw Violation{"simulator", "no switch is named " + word};
+  }
+  return chosen.empty() ? default_switches() : chosen;
 }
 
 }  // namespace warren::simulation::combined

@@ -2,7 +2,6 @@
 // The table of the kinds of operation that a seed can draw, and their switches.
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -45,9 +44,9 @@ struct Switch {
   bool can_combine() const { return act <= Act::back_up; }
 };
 
-std::span<const Switch> all_switches();
-/// The switches that are on by default. WARREN_DRAW replaces them with a list of names or prefixes
-/// with commas, or with `all`. Throws a Violation for a word that matches nothing.
+std::vector<Switch> default_switches();
+/// The default switches, unless WARREN_DRAW has a list with commas of switches, ways or `all`.
+/// Throws a Violation for a word that matches nothing.
 std::vector<Switch> chosen_switches();
 
 }  // namespace warren::simulation::combined
