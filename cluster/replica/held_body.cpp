@@ -2,15 +2,17 @@
 
 #include <algorithm>
 
+#include "base/bound.h"
+
 namespace warren::replica {
 
 namespace {
 
 /// The entries behind a held one stay in the cache too, so the hold ends when they pile up.
-constexpr std::uint64_t kBytesBehindMax = std::uint64_t{8} << 20;        // in one group
+constexpr Bound<std::uint64_t> kBytesBehindMax{"behind a held body", 8 << 20, 0};  // in one group
 constexpr std::uint64_t kBytesBehindInAllMax = std::uint64_t{32} << 20;  // divided among the groups
 /// The largest message has 64 entries.
-constexpr raft::Index kSearchedEntriesMax = 128;
+constexpr Bound<raft::Index> kSearchedEntriesMax{"search for a held body", 128, 1};
 
 std::uintptr_t address_of(std::string_view bytes) {
   return reinterpret_cast<std::uintptr_t>(bytes.data());
@@ -43,9 +45,10 @@ void HeldBody::note(storage::GroupUid group, std::string_view tail, Millis now) 
 raft::Index HeldBody::evictable(const LogCache& cache, raft::Index upto, raft::Index match,
                                 Millis now) const {
   if (groups_ < 2 || now - since_ms_ >= kHoldMs) return upto;
-  if (cache.bytes() > end_ - begin_ + std::min(kBytesBehindMax, kBytesBehindInAllMax / groups_))
+  if (cache.bytes() >
+      end_ - begin_ + std::min<std::uint64_t>(kBytesBehindMax, kBytesBehindInAllMax / groups_))
     return upto;
-  const raft::Index from = std::max(match, upto - std::min(upto, kSearchedEntriesMax));
+  const raft::Index from = std::max(match, upto - std::min<raft::Index>(upto, kSearchedEntriesMax));
   for (raft::Index at = from + 1; at <= upto; ++at)
     if (const raft::Entry* entry = cache.find(at); entry != nullptr && contains(entry->body.tail))
       return at - 1;

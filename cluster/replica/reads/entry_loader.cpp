@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/bound.h"
 #include "base/error_cause.h"
 #include "cluster/replica/reads/split_entries.h"
 #include "cluster/replica/records.h"
@@ -12,7 +13,7 @@
 namespace warren::replica {
 namespace {
 
-constexpr std::size_t kEntriesPerJob = 1'024;
+constexpr Bound<std::size_t> kEntriesPerJob{"entries of a read", 1'024, 4};
 
 }  // namespace
 

@@ -2,12 +2,14 @@
 
 #include <utility>
 
+#include "base/bound.h"
+
 namespace warren::replica {
 
 namespace {
 
 /// Passing more rows than this costs more than a new iterator.
-constexpr int kRowsToPass = 16;
+constexpr Bound<int> kRowsToPass{"passed rows", 16, 0};
 constexpr auto kCheckpoints = storage::Keyspace::queue_state;
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/bound.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
 #include "node/broker/owners/local_owners.h"
@@ -10,8 +11,9 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::size_t kClientIdsPerSlice = 64, kQueuesPerSlice = 16;
-constexpr int kSlicesInFlight = 8;
+constexpr Bound<std::size_t> kClientIdsPerSlice{"announced client ids", 64, 1};
+constexpr Bound<std::size_t> kQueuesPerSlice{"announced queues", 16, 1};
+constexpr Bound<int> kSlicesInFlight{"announcements under way", 8, 1};
 
 }  // namespace
 
