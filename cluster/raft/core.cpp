@@ -1,6 +1,7 @@
 #include "cluster/raft/core.h"
 
 #include "base/assert.h"
+#include "base/plumbing/probe.h"
 #include "cluster/raft/mutant.h"
 
 #include <algorithm>
@@ -106,9 +107,15 @@ Write& Core::writing() {
   return *write_;
 }
 
+/// Every input ends here. The assertions hold whatever a peer has sent, because a message that would break one is refused.
 void Core::finish() {
+  WARREN_ASSERT(log_.base_index() <= hard_.commit && applied_ <= hard_.commit);
+  WARREN_ASSERT(hard_.commit <= log_.last_index() && durable_ <= log_.last_index());
+  WARREN_ASSERT(role_ != Role::leader || leader_ == options_->self);
   if (dirty_) {
     Write& write = writing();
+    WARREN_ASSERT(hard_.term >= log_.last_term());
+    WARREN_ASSERT(write.append.empty() || write.append.back().index == log_.last_index());
     last_seq_ = last_seq_.next();
     write.seq = last_seq_;
     write.hard = hard_;
@@ -291,6 +298,7 @@ const Progress* Core::progress(NodeId node) const {
 }
 
 void Core::become_follower(Term term, NodeId leader) {
+  WARREN_ASSERT(role_ != Role::stopped && term >= hard_.term);
   if (role_ == Role::leader) leave_leadership();
   if (term > hard_.term) {
     hard_.term = term;
@@ -317,9 +325,11 @@ void Core::leave_leadership() {
 }
 
 void Core::truncate_from(Index from) {
+  WARREN_ASSERT(from > hard_.commit);
   log_.truncate(from);
   if (!WARREN_MUTANT(7)) clip_pending(from - 1);
   if (!WARREN_MUTANT(10)) {
+    if (configs_.back().first >= from) WARREN_PROBE("a membership is taken back");
     while (configs_.size() > 1 && configs_.back().first >= from) configs_.pop_back();
   }
   Write& write = writing();
@@ -335,6 +345,7 @@ void Core::clip_pending(Index last) {
 
 void Core::append_entry(Entry entry) {
   WARREN_ASSERT(entry.index == log_.last_index() + 1);
+  WARREN_ASSERT(entry.term <= hard_.term);
   log_.append(entry.term);
   if (entry.kind == EntryKind::config) {
     auto config = decode_config(entry.body.bytes);

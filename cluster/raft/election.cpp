@@ -1,4 +1,6 @@
 // Elections: pre-vote, vote, transfer of leadership. Source: Raft thesis 3.4, 3.6, 3.10, 9.6.
+#include "base/assert.h"
+#include "base/plumbing/probe.h"
 #include "cluster/raft/core.h"
 #include "cluster/raft/mutant.h"
 #include "cluster/raft/quorum.h"
@@ -113,6 +115,8 @@ void Core::pre_campaign() {
 }
 
 void Core::campaign(bool transfer) {
+  WARREN_ASSERT(role_ != Role::leader && role_ != Role::stopped);
+  if (role_ == Role::candidate) WARREN_PROBE("a candidate begins another election");
   role_ = Role::candidate;
   leader_ = kNoNode;
   ++hard_.term;
@@ -152,6 +156,7 @@ void Core::count_pre_vote(NodeId node, bool granted) {
 }
 
 void Core::count_vote(NodeId node, bool granted) {
+  WARREN_ASSERT(role_ == Role::candidate);
   const Tally result = count(election().votes, node, granted);
   if (result == Tally::won) return become_leader();
   if (result == Tally::lost) become_follower(hard_.term, kNoNode);
@@ -187,6 +192,7 @@ void Core::on_vote(const Message& m, const Vote& ask) {
   bool granted = options_->may_vote && m.term == hard_.term && free && leader_ == kNoNode &&
                  LogEnd{ask.last_term, ask.last_index} >= promised();
   if (granted) {
+    WARREN_ASSERT(role_ == Role::follower || role_ == Role::pre_candidate);
     if (hard_.vote != m.from) dirty_ = true;
     hard_.vote = m.from;
     restart_election_timer();
@@ -205,6 +211,7 @@ void Core::on_timeout_now(const Message& m) {
 }
 
 void Core::become_leader() {
+  WARREN_ASSERT(hard_.vote == options_->self);
   role_ = Role::leader;
   leader_ = options_->self;
   leading_ = std::make_unique<Leading>();

@@ -1,5 +1,6 @@
 // What a follower does: accept entries, stage a snapshot, ask the leader for a read index.
 // Source: Raft thesis 3.5, 5.1-5.3, 6.4.
+#include "base/assert.h"
 #include "cluster/raft/core.h"
 #include "cluster/raft/mutant.h"
 
@@ -105,6 +106,7 @@ void Core::reject_append(const Message& m, const Append& append) {
 }
 
 void Core::acknowledge(NodeId to, Index match, const Echo& echo) {
+  WARREN_ASSERT(role_ == Role::follower && match <= log_.last_index());
   AppendReply reply;
   reply.ok = true;
   // A confirm may wait for a learner. Any leader that it has elected since holds its promotion, and so these entries.
@@ -176,6 +178,7 @@ void Core::chunk_stored(NodeId from, std::uint64_t transfer, std::uint64_t numbe
 }
 
 void Core::finish_staging() {
+  WARREN_ASSERT(staging_->stored == staging_->ordered && staging_->term == hard_.term);
   Staging staged = std::move(*staging_);
   staging_.reset();
   const LogBase& base = staged.base;

@@ -1,6 +1,8 @@
 // What a leader does: proposals, replication, commit, reads, membership, hand-over.
 // Source: Raft thesis 3.5, 3.6.2, 3.10, 4.1-4.3, 6.4, 10.2.
+#include "base/assert.h"
 #include "base/free_memory.h"
+#include "base/plumbing/probe.h"
 #include "cluster/raft/core.h"
 #include "cluster/raft/mutant.h"
 #include "cluster/raft/quorum.h"
@@ -98,6 +100,7 @@ Result<Index> Core::propose(Term term, std::vector<Slice> bodies) {
 }
 
 void Core::append_own(EntryKind kind, Slice body) {
+  WARREN_ASSERT(role_ == Role::leader);
   Entry entry{log_.last_index() + 1, hard_.term, kind, std::move(body)};
   lead().uncommitted.emplace_back(entry.index, entry.bytes());
   lead().uncommitted_bytes += entry.bytes();
@@ -167,6 +170,7 @@ void Core::send_all() {
 }
 
 void Core::send_entries(NodeId to, Progress& progress) {
+  WARREN_ASSERT(progress.match() < progress.next() && progress.next() <= log_.last_index() + 1);
   const Index end = last_to_send(*this);
   while (progress.next() <= end && progress.may_send(options_->inflight)) {
     if (options_->yields_catch_up && progress.next() <= hard_.commit &&
@@ -303,6 +307,7 @@ void Core::peer_restarted(NodeId node) {
 }
 
 void Core::maybe_commit() {
+  WARREN_ASSERT(role_ == Role::leader);
   auto match = [&](NodeId node) -> Index {
     if (node == options_->self) return WARREN_MUTANT(4) ? log_.last_index() : durable_;
     auto found = lead().progress.find(node);
@@ -332,6 +337,7 @@ void Core::prompt(NodeId node, Progress& progress) {
 void Core::after_commit() {
   auto done = lead().uncommitted.begin();
   for (; done != lead().uncommitted.end() && done->first <= hard_.commit; ++done) {
+    WARREN_ASSERT(lead().uncommitted_bytes >= done->second);
     lead().uncommitted_bytes -= done->second;
   }
   lead().uncommitted.erase(lead().uncommitted.begin(), done);
@@ -339,12 +345,14 @@ void Core::after_commit() {
   release_waiting_reads();
   if (config_pending()) return;
   if (config().joint() && lead().noop_index <= hard_.commit) {
+    WARREN_PROBE("a joint membership is left");
     append_own(EntryKind::config, Slice::of(encode_config(leave_joint(config()))));
     follow_config();
     send_all();
     maybe_commit();
   } else if (!config().is_voter(options_->self)) {
     // Removed, and that is committed: tell the others how far, name a successor, and go (4.2.2).
+    WARREN_PROBE("a leader commits its own removal");
     heartbeat_round(true);
     const Progress* best = nullptr;
     NodeId heir{};
@@ -411,6 +419,7 @@ void Core::release_waiting_reads() {
   bool any = false;
   for (PendingRead& read : lead().reads) {
     if (read.round != 0) continue;
+    WARREN_PROBE("a read waits for the first commit of a term");
     read.index = hard_.commit;
     read.round = lead().round + 1;
     any = true;
@@ -435,6 +444,7 @@ void Core::answer_reads() {
 }
 
 void Core::answer_read(const PendingRead& read, bool ok) {
+  WARREN_ASSERT(read.index <= hard_.commit);
   if (read.asker == options_->self) {
     out().reads.push_back({read.ticket, ok, read.index});
   } else {

@@ -1,6 +1,7 @@
 #include "cluster/replica/group.h"
 
 #include "base/assert.h"
+#include "base/plumbing/probe.h"
 #include "cluster/raft/codec.h"
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
@@ -250,6 +251,8 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
 }
 
 void Group::submit(raft::Write& write, Turn& turn) {
+  WARREN_ASSERT(write.hard.term >= record_.hard.term);
+  WARREN_ASSERT(!write.truncate_from || *write.truncate_from > record_.base.index);
   const bool lasting = turn.lasting || !may_skip_sync(write, *core_, record_, *machine_);
   if (loads_ && (write.install || write.truncate_from)) loads_->entries.reset();
   if (write.truncate_from) {
@@ -271,12 +274,14 @@ void Group::submit(raft::Write& write, Turn& turn) {
   }
   bytes_since_checkpoint_ += bytes;
   context_.unsynced_bytes += bytes;
+  WARREN_ASSERT(write.hard.commit <= last_written_);
   record_.hard = write.hard;
   put_record(turn);
   turn.lasting = lasting;
   const auto number = static_cast<std::uint32_t>(write.seq.value);
   if (!lasting) loose_ = std::max(number, 1U);
   turn.durable.push_back([this, seq = write.seq, lasting, number, bytes] {
+    WARREN_ASSERT(context_.unsynced_bytes >= bytes);
     context_.unsynced_bytes -= bytes;
     if (lasting && static_cast<std::int32_t>(number - loose_) > 0) loose_ = 0;  // all before it lasts, too
     on_durable(seq);
@@ -291,6 +296,8 @@ void Group::put_record(Turn& turn) {
 
 Result<void> Group::mail(raft::Message message, Turn& turn) {
   if (auto* append = std::get_if<raft::Append>(&message.payload)) {
+    WARREN_ASSERT(append->last_index == append->prev_index ||
+                  (core_->role() == raft::Role::leader && append->last_index <= last_written_));
     if (loose_ != 0) return {};  // to a member that has just joined; sent again with the next heartbeat
     for (Index i = append->prev_index + 1; i <= append->last_index; ++i) {
       auto entry = own_entry(i, true);
@@ -344,6 +351,7 @@ void Group::on_durable(raft::WriteSeq seq) {
     // Of use to nobody any more, and the log it speaks of may have been replaced meanwhile.
     bool ask = std::holds_alternative<raft::Vote>(at->message.payload);
     bool stale = at->message.term < core_->term() || (ask && core_->role() != raft::Role::candidate);
+    if (stale) WARREN_PROBE("a promise is outdated when its write ends");
     if (!stale) released_.push_back(std::move(at->message));
   }
   held_.erase(held_.begin(), waits);
@@ -363,6 +371,7 @@ Result<bool> Group::apply_ready() {
   if (install_ || failure_) return false;
   Index at = core_->applied_index();
   Index limit = std::min(last_to_apply(*core_, *machine_, cache_, context_), at + context_.options.apply_per_turn);
+  WARREN_ASSERT(limit <= core_->commit_index());
   while (at < limit) {
     auto entry = own_entry(++at, false);
     if (!entry && is_being_read(entry.error())) return true;

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/plumbing/probe.h"
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/deletion/plain_deletion.h"
@@ -99,6 +100,7 @@ void Topology::repeat_if_safe(const Error& error, const Operation& operation, co
     return done(make_error(error.code,
                            error.text + "; whether the request was carried out is not known",
                            error.cause));
+  WARREN_PROBE("a change of the topology fails in an outage, and may be repeated");
   Attempt attempt = operation.attempt;
   attempt.in_vain = false;
   if (!caller_.outage_wait.admits(error, attempt)) return done(error);

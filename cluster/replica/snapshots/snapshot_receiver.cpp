@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/plumbing/probe.h"
 #include "cluster/raft/codec.h"
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/snapshots/snapshot_offer.h"
@@ -254,6 +255,7 @@ void SnapshotReceiver::install(const raft::Write& write, Turn& turn) {
   group_.install_ = std::make_unique<Group::Install>(Group::Install{write.seq, staging_uid});
   if (is_partial()) {
     WARREN_ASSERT(check() != nullptr);
+    WARREN_PROBE("a partial snapshot is installed");
     turn.batch.append(std::move(check()->changed_rows));
     group_.loads_->check.reset();
     // These entries may be those of a deposed leader. Below the new base they would pass for
@@ -266,6 +268,8 @@ void SnapshotReceiver::install(const raft::Write& write, Turn& turn) {
     discard_log(context_, std::exchange(record_.log_uid, staging_uid), turn);
     record_.bare_to = record_.detached_to = 0;
   }
+  WARREN_ASSERT(write.install->index > record_.base.index &&
+                write.hard.commit >= write.install->index);
   record_.staged.reset();
   record_.base = *write.install;
   record_.terms = {};
@@ -284,6 +288,7 @@ Result<void> SnapshotReceiver::restore(GroupUid staging_uid) {
 
 /// The reply promises nothing, so it does not wait for the disc.
 void SnapshotReceiver::decline(const raft::StagedSnapshot& snapshot, Index held_to, Turn& turn) {
+  WARREN_PROBE("a partial snapshot is declined");
   const raft::SnapshotReply reply{snapshot.transfer, kSnapshotDeclined | held_to};
   turn.mail.push_back(
       {group_.uid(), raft::Message{core_.self(), snapshot.from, snapshot.term, reply}});

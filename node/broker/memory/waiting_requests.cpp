@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/plumbing/probe.h"
 #include "node/broker/broker.h"
 #include "node/broker/memory/object_costs.h"
 
@@ -57,6 +58,7 @@ void WaitingRequests::repeat_first() {
   if (request.needs_majority && broker_.env().lacks_majority() &&
       broker_.steady_ms() - request.since < request.limit_ms)
     return add(*client, std::move(request));
+  WARREN_PROBE("a request is repeated after its wait");
   request.repeat();
 }
 

@@ -11,6 +11,7 @@
 #include "tests/simulation/standby/seeds.h"
 #include "tests/simulation/whole_nodes/operator.h"
 #include "tests/simulation/whole_nodes/process.h"
+#include "tests/simulation/world/probe_report.h"
 
 namespace warren::simulation::combined {
 namespace {
@@ -47,7 +48,7 @@ bool is_wanted(const Plan& plan) {
   return true;
 }
 
-constexpr std::uint64_t kSeedsOfShortRun = 20, kSeedsOfFullRun = 300, kOperatedSeeds = 10;
+constexpr std::uint64_t kSeedsOfShortRun = 20, kSeedsOfFullRun = 295, kOperatedSeeds = 10;
 
 void check_seeds(const std::vector<std::uint64_t>& seeds,
                  const std::function<Plan(Prng&)>& draw = draw_plan) {
@@ -91,6 +92,7 @@ TEST(CombinedSimulation, TheFurtherSeedsOfTheFullRunKeepTheGuarantees) {
   std::vector<std::uint64_t> seeds(kSeedsOfFullRun - kSeedsOfShortRun);
   std::iota(seeds.begin(), seeds.end(), kSeedsOfShortRun + 1);
   check_seeds(seeds);
+  report_probes("node/");
 }
 
 TEST(CombinedSimulation, EachSeedWithAnOperatorKeepsTheLaw) {

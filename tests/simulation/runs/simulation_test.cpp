@@ -1,6 +1,7 @@
 // The shipped core under random faults: thirty simulated hours, or what three minutes of all cores allow.
 // WARREN_LONG=1 runs ten minutes, however many hours that makes.
 #include "tests/simulation/raft/cluster.h"
+#include "tests/simulation/world/probe_report.h"
 #include "tests/support/seeds.h"
 
 #include <gtest/gtest.h>
@@ -75,6 +76,7 @@ TEST(SimulationTest, NoInvariantBreaksUnderRandomFaults) {
   fmt::print("NOTE simulated hours: {:.1f} in {} s", hours, seconds);
   if (hours < kWantedHours) fmt::print("; {} were wanted, but the machine is slow or busy", kWantedHours);
   fmt::print("\n");
+  report_probes("cluster/r");  // raft and replica
   for (const auto& [seed, text] : broken) ADD_FAILURE() << text;
   EXPECT_GT(sum.acks, 0u);
   EXPECT_GT(sum.reads, 0u);
