@@ -252,8 +252,13 @@ MessageWriter::Outcome MessageWriter::hand_over(const Route& route) {
       if (!t->queue->def().delays) queues.push_back(t->queue->def().name);
     trace_publish(caller_.broker(), caller_.vhost(), caller_.traced(), finished(), queues);
   }
-  if (route.unreachable) [[unlikely]]
-    batch_->reject(ref.number, 0, RefusalReason::outage);
+  if (route.unreachable) [[unlikely]] {
+    // A shovel or a federation link repeats the message only for the queues that lack it.
+    if (route.skipped.empty() || caller_.asker().is_application)
+      batch_->reject(ref.number, 0, RefusalReason::outage);
+    else
+      for (const auto uid : route.skipped) batch_->reject(ref.number, uid, RefusalReason::outage);
+  }
   // The copy of the properties is not charged to the budget, so a large one is not kept.
   constexpr std::size_t kRememberedHeadersMax = 128 << 10;
   if (checked_.scan().headers.size() > kRememberedHeadersMax) [[unlikely]]

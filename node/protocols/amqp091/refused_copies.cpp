@@ -21,7 +21,7 @@ RefusedCopies::~RefusedCopies() {
 }
 
 /// A batch does not record the queues that have accepted a message, so the message is routed once
-/// more. A refusal without a queue stands for the queues that were unavailable.
+/// more.
 RefusedCopies::Lacking RefusedCopies::lacking_queues(const MessageView& message,
                                                      const std::vector<Refusal>& refusals) const {
   amqp::PropertiesScan scan;
@@ -33,16 +33,8 @@ RefusedCopies::Lacking RefusedCopies::lacking_queues(const MessageView& message,
                                 routed, message.props());
   Lacking lacking;
   for (const Refusal& refusal : refusals) {
-    if (refusal.queue != 0) {
-      lacking.emplace(refusal.queue, refusal.reason);
-      continue;
-    }
-    const std::size_t known = lacking.size();
-    for (const metadata::QueueUid uid : routed)
-      if (const auto queue = channel_.broker().queues().endpoint(uid);
-          queue && !queue->takes_publishes())
-        lacking.emplace(uid, refusal.reason);
-    if (lacking.size() == known) return {};
+    if (refusal.queue == 0) return {};
+    lacking.emplace(refusal.queue, refusal.reason);
   }
   return routed.size() > lacking.size() ? lacking : Lacking();
 }
