@@ -6,6 +6,7 @@
 
 #include "node/broker/memory/client_rooms.h"
 #include "node/broker/memory/object_costs.h"
+#include "node/broker/oversight/auto_delete.h"
 #include "node/broker/policies/consumer_arguments.h"
 #include "node/broker/policies/group_conflicts.h"
 #include "node/broker/turn/fan_outs.h"
@@ -39,7 +40,15 @@ bool Subscription::has_memory_for(std::size_t bytes, const Block* block) {
 }
 
 void Subscription::cancelled() {
-  if (!*is_abandoned_) owner_->end_by_server(*this);
+  if (*is_abandoned_) return;
+  // The queue that cancels must not be called.
+  if (Broker& broker = owner_->caller_.broker(); queue_->def().auto_delete)
+    broker.work().add([&broker, uid = queue_->def().uid] {
+      if (const auto queue = broker.queues().endpoint(uid); queue && queue->reachable())
+        report_broker_cancel(broker, *queue, kNodeHolder);
+      return false;
+    });
+  owner_->end_by_server(*this);
 }
 
 Subscriptions::Subscriptions(Caller& caller, bool fails_at_every_level)
@@ -330,6 +339,7 @@ bool Subscriptions::recheck_some(std::string& next_tag, TurnBudget& budget) {
   const bool has_more = next != consumers_.end();
   if (has_more) next_tag = next->first;
   for (Subscription* consumer : lost) {
+    report_broker_cancel(caller_.broker(), *consumer->queue_, consumer->holder_);
     leave(*consumer, [] {});
     end_by_server(*consumer);
   }

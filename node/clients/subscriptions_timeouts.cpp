@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/broker/oversight/auto_delete.h"
 #include "node/clients/subscriptions.h"
 
 namespace warren::broker {
@@ -99,6 +100,7 @@ void Subscriptions::take_back(HolderId holder, QueueEndpoint& queue, const Overd
       consumer->on_timed_out(overdue.tags);
     } else if (answer == TimeoutAnswer::cancel && listed != consumers_.end() &&
                listed->second.get() == consumer) {
+      report_broker_cancel(caller_.broker(), queue, holder);
       cancel(consumer->tag_, nullptr);
       consumer->on_cancelled();
     }

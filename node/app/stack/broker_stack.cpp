@@ -4,6 +4,7 @@
 
 #include "node/broker/groups_owner.h"
 #include "node/broker/memory/client_rooms.h"
+#include "node/broker/oversight/auto_delete.h"
 
 namespace warren::server {
 
@@ -50,6 +51,7 @@ Result<void> BrokerStack::bring_up(replica::ReplicaNode& replica,
 void BrokerStack::tick() {
   broker_->queues().relieve_memory();
   broker_->tick();
+  broker::review_halted_auto_delete_queues(*broker_);
   groups_->reconcile();
   journal_->flush_lazy();
 }

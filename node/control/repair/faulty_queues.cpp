@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "node/app/app.h"
+#include "node/broker/oversight/auto_delete.h"
 
 namespace warren::server {
 
@@ -112,6 +113,7 @@ void await_own_retry(const AdminCall& call, metadata::QueueUid uid, const OnCopy
 }
 
 void retry_own_copy(const AdminCall& call, const metadata::QueueDef& def, const OnCopyDone& done) {
+  broker::review_halted_auto_delete_queues(call.broker());
   const auto begun = queue_faults(call).retry(def.uid);
   begun ? await_own_retry(call, def.uid, done) : done(begun);
 }

@@ -55,13 +55,18 @@ void GroupQueue::request(HolderId holder, const LeaderRequest& request, const On
     if (!deleted_) consumers().hand_over(holder, *hand_over);
     return;
   }
+  if (std::holds_alternative<CancelNotice>(request)) {
+    if (deleted_) return;
+    consumers().forget_former();
+    if (serving_) return way_.queue->request(holder, request, {});  // ahead of the unsubscription
+  }
   send_to_leader<LeaderReply>(
       PendingRequest(RequestKind::question), holder,
       [this, holder, request](const auto& on_answer) {
         way_.queue->request(holder, request, on_answer);
       },
       [this, done](const LeaderReply& reply) {
-        done(deleted_ ? LeaderReply{QueueError::gone} : reply);
+        if (done) done(deleted_ ? LeaderReply{QueueError::gone} : reply);
       });
 }
 

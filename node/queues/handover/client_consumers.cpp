@@ -310,6 +310,7 @@ void ClientConsumers::answer_subscriptions(bool may_wait) {
 }
 
 void ClientConsumers::cancel_all() {
+  forget_former();
   end_drain();
   each([](ClientConsumer& consumer) { consumer.end(QueueError::home_down); });
 }

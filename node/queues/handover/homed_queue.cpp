@@ -76,4 +76,11 @@ void HomedQueue::get(HolderId holder, bool no_ack, std::function<void(const GetR
   consumers().get(holder, no_ack, std::move(done));
 }
 
+void HomedQueue::request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
+  if (std::holds_alternative<CancelNotice>(request))
+    way_.remote->request(holder, request, done);
+  else if (done)
+    done({QueueError::unsupported});
+}
+
 }  // namespace warren::broker

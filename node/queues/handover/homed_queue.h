@@ -47,6 +47,7 @@ class HomedQueue final : public QueueProxy {
   void ask_consumers(std::function<void(Asked<std::vector<ConsumerInfo>>)> done) override {
     way_.remote->ask_consumers(std::move(done));
   }
+  void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override;
   void touched() override { way_.remote->touched(); }
   void set_paused(bool paused) override { way_.remote->set_paused(paused); }
 

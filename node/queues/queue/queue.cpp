@@ -201,6 +201,14 @@ void Queue::request(HolderId holder, const LeaderRequest& request, const OnReply
     });
   if (const auto* hand_over = std::get_if<HandOver>(&request))
     change([&] { CommitIntake(dispatcher_).hand_over(holder, *hand_over); });
+  if (std::holds_alternative<CancelNotice>(request))
+    change([&] {
+      QueueState& state = dispatcher_.state();
+      const bool had_consumer = state.had_consumer;
+      state.had_consumer = false;  // so that the end of this consumer does not end the queue
+      dispatcher_.detach_consumer(holder, true);
+      dispatcher_.lifetime().consumer_count() == 0 ? state.forget_consumer() : void(state.had_consumer = had_consumer);
+    });
   if (done) done(over() ? LeaderReply{over_} : reply);
 }
 
