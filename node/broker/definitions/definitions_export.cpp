@@ -10,6 +10,7 @@
 #include "cluster/metadata/group_arguments.h"
 #include "cluster/metadata/hash_exchange.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/exact_arguments.h"
 #include "node/broker/definitions/former_arguments.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
@@ -272,6 +273,7 @@ std::optional<json::object> DefinitionsExport::queue(const metadata::QueueDef& d
       !arguments.contains("x-queue-type"))
     arguments["x-queue-type"] = metadata::queue_type_name(def.type);
   out["arguments"] = std::move(arguments);
+  put_exact_arguments(out, def.arguments);
   if (!def.former.empty()) out[kFormerArgumentsField] = former_arguments_json(def);
   return out;
 }
@@ -287,6 +289,7 @@ std::optional<json::object> DefinitionsExport::exchange(const metadata::Exchange
   if (is_hash_exchange(def))
     out[metadata::kHashAlgorithmField] = hash_algorithm_name(def.hash_algorithm);
   out["arguments"] = table_to_json(def.arguments);
+  put_exact_arguments(out, def.arguments);
   return out;
 }
 
@@ -302,6 +305,7 @@ std::optional<json::object> DefinitionsExport::binding(const metadata::BindingDe
   out["destination_type"] = def.to_queue ? "queue" : "exchange";
   put_name(out, "routing_key", def.routing_key);
   out["arguments"] = table_to_json(def.arguments);
+  put_exact_arguments(out, def.arguments);
   if (def.rank != 0) out[metadata::kRankField] = def.rank;
   return out;
 }

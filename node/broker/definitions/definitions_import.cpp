@@ -12,6 +12,7 @@
 #include "node/access/patterns.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/exact_arguments.h"
 #include "node/broker/definitions/former_arguments.h"
 #include "node/broker/definitions/imported_level.h"
 #include "node/broker/definitions/json_values.h"
@@ -493,11 +494,7 @@ class Importer {
   }
 
   Result<void> arguments(const Fields& fields, FieldTable& to) {
-    json::object object;
-    WARREN_TAKE(object, fields.object("arguments"));
-    auto table = json_to_table(object);
-    if (!table) return named(fields, table.error());
-    to = std::move(*table);
+    WARREN_TAKE(to, read_exact_arguments(fields));
     return {};
   }
 

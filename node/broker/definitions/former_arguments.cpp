@@ -8,6 +8,7 @@
 #include "base/table_json.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/definitions/admission.h"
+#include "node/broker/definitions/exact_arguments.h"
 #include "node/broker/definitions/json_values.h"
 
 namespace warren::broker {
@@ -27,10 +28,8 @@ Result<metadata::FormerArguments> read_former_set(const Fields& fields) {
   const auto type = metadata::parse_queue_type(*type_name);
   if (!type || *type == metadata::QueueType::stream)
     return fields.wrong("the type must be classic or quorum");
-  const auto object = fields.object("arguments");
-  if (!object) return object.error();
-  auto arguments = json_to_table(*object);
-  if (!arguments) return fields.wrong(arguments.error().text);
+  auto arguments = read_exact_arguments(fields);
+  if (!arguments) return arguments.error();
   const auto replaced_ms = read_former_time(fields, "replaced_ms");
   if (!replaced_ms) return replaced_ms.error();
   const auto last_used_ms = read_former_time(fields, "last_used_ms");
@@ -42,11 +41,13 @@ Result<metadata::FormerArguments> read_former_set(const Fields& fields) {
 
 boost::json::array former_arguments_json(const metadata::QueueDef& queue) {
   boost::json::array list;
-  for (const metadata::FormerArguments& former : queue.former)
+  for (const metadata::FormerArguments& former : queue.former) {
     list.push_back(boost::json::object{{"type", metadata::queue_type_name(former.type)},
                                        {"arguments", table_to_json(former.arguments)},
                                        {"replaced_ms", former.replaced_ms},
                                        {"last_used_ms", former.last_used_ms}});
+    put_exact_arguments(list.back().get_object(), former.arguments);
+  }
   return list;
 }
 
