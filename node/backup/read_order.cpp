@@ -17,6 +17,18 @@ void ReadOrder::update(const std::vector<QueueName>& queues, TargetsOf targets_o
   for (const QueueName& queue : queues)
     if (!queues_.contains(queue)) fresh.push_back(queue);
   rank_sources_first(fresh);
+  rounds_left_ = kFurtherRounds;
+}
+
+void ReadOrder::begin_round() {
+  --rounds_left_;
+  has_round_lost_messages_ = false;
+  cursor_ = 0;
+  for (auto& [name, state] : queues_) {
+    if (unsettled_.contains(name)) continue;
+    state.visits_in_round = 0;
+    pending_.insert(state.rank);
+  }
 }
 
 /// The reverse of the order in which a depth-first search finishes puts each queue before its
@@ -48,6 +60,7 @@ void ReadOrder::rank_sources_first(const std::vector<QueueName>& fresh) {
 
 std::vector<QueueName> ReadOrder::next(std::size_t most,
                                        const std::function<bool(const QueueName&)>& is_large) {
+  if (pending_.empty() && has_round_lost_messages_ && rounds_left_ != 0) begin_round();
   std::vector<QueueName> queues;
   auto at = pending_.lower_bound(cursor_);
   if (at == pending_.end()) at = pending_.begin();
@@ -64,15 +77,16 @@ std::vector<QueueName> ReadOrder::next(std::size_t most,
 void ReadOrder::visited(const QueueName& queue, bool messages_left_unread) {
   State& state = queues_.at(queue);
   ++state.visits;
+  ++state.visits_in_round;
   if (!messages_left_unread) return;
-  state.lost_messages = true;
+  state.lost_messages = has_round_lost_messages_ = true;
   for (const QueueName& target : targets_of_(queue)) make_pending(target);
 }
 
 void ReadOrder::make_pending(const QueueName& queue) {
   const auto found = queues_.find(queue);
   if (found == queues_.end()) return;
-  if (found->second.visits < kMostVisits)
+  if (found->second.visits_in_round < kMostVisits)
     pending_.insert(found->second.rank);
   else
     unsettled_.insert(queue);

@@ -5,6 +5,9 @@
 // A queue is pending while it may hold a message that is not saved. All queues begin as pending. A
 // visit reads a queue from where the last visit ended to its present end. If the visit finds that
 // messages have left unread, the queue's targets become pending again.
+//
+// A worker or an operator can carry a message to any queue, and no definition shows that way. If
+// messages have left some queue unread, all queues are therefore read again, in a further round.
 
 #include <cstddef>
 #include <functional>
@@ -18,8 +21,10 @@ namespace warren::backup {
 
 class ReadOrder {
  public:
-  /// A cycle in which messages keep leaving every queue unread ends after this many visits.
+  /// A cycle in which messages keep leaving every queue unread ends after so many in a round.
   static constexpr unsigned kMostVisits = 32;
+  /// A busy cluster always has such messages. Each round follows at least one further step.
+  static constexpr unsigned kFurtherRounds = 5;
   using TargetsOf = std::function<std::set<QueueName>(const QueueName&)>;
 
   /// Adds the queues that are new as pending, and takes the routes from `targets_of` from now on.
@@ -38,9 +43,11 @@ class ReadOrder {
   struct State {
     std::size_t rank{0};
     unsigned visits{0};
+    unsigned visits_in_round{0};
     bool lost_messages{false};
   };
   void rank_sources_first(const std::vector<QueueName>& fresh);
+  void begin_round();
   void make_pending(const QueueName& queue);
 
   TargetsOf targets_of_;
@@ -48,6 +55,8 @@ class ReadOrder {
   std::vector<QueueName> ranked_;
   std::set<std::size_t> pending_;  ///< ranks
   std::size_t cursor_{0};
+  unsigned rounds_left_{0};
+  bool has_round_lost_messages_{false};
   std::set<QueueName> unsettled_;
 };
 

@@ -69,7 +69,7 @@ TEST(Forwarding, FollowsFederationBetweenVirtualHosts) {
   EXPECT_TRUE(forwarding.targets_of({"down", "jobs"}).empty());
 }
 
-TEST(ReadOrder, AChainIsReadOnceFromItsSource) {
+TEST(ReadOrder, AChainIsReadFromItsSourceInEachRound) {
   ReadOrder order;
   order.update({{"/", "a"}, {"/", "b"}, {"/", "c"}}, [](const QueueName& queue) {
     return queue.name == "a" ? std::set<QueueName>{}
@@ -78,9 +78,36 @@ TEST(ReadOrder, AChainIsReadOnceFromItsSource) {
   std::string visited;
   for (std::vector<QueueName> next; !(next = order.next(9, [](auto&) { return true; })).empty();) {
     visited += next.at(0).name;
-    order.visited(next.at(0), true);
+    order.visited(next.at(0), visited.size() <= 3);
   }
-  EXPECT_EQ(visited, "cba");
+  EXPECT_EQ(visited, "cbacba");
+}
+
+// No route shows the workers. Each moves the job just before its queue is read, against the order.
+TEST(ReadOrder, AJobIsFollowedThroughAChainOfWorkers) {
+  const std::vector<QueueName> queues{{"/", "a"}, {"/", "b"}, {"/", "c"}, {"/", "d"}, {"/", "e"}};
+  ReadOrder order;
+  order.update(queues, [](const QueueName&) { return std::set<QueueName>{}; });
+  const auto small = [](const QueueName&) { return false; };
+  const std::vector<QueueName> chain = order.next(9, small);
+  std::size_t place = chain.size() - 1;
+  bool seen = false;
+  for (std::vector<QueueName> batch = chain; !batch.empty(); batch = order.next(9, small))
+    for (const QueueName& queue : batch) {
+      const bool flees = place != 0 && queue == chain[place];
+      place -= flees ? 1 : 0;
+      seen |= queue == chain[place];
+      order.visited(queue, flees);
+    }
+  EXPECT_TRUE(seen);
+}
+
+TEST(ReadOrder, TheRoundsEndInABusyCluster) {
+  ReadOrder order;
+  order.update({{"/", "a"}}, [](const QueueName&) { return std::set<QueueName>{}; });
+  while (!order.next(1, [](auto&) { return false; }).empty()) order.visited({"/", "a"}, true);
+  EXPECT_EQ(order.visits({"/", "a"}), 1 + ReadOrder::kFurtherRounds);
+  EXPECT_TRUE(order.unsettled().empty());
 }
 
 // One message moves along random routes between any two readings. It must be seen, or the backup
