@@ -484,7 +484,7 @@ actions:
       the lists only with `both`, in the place of the rows
   move_messages:
     arguments: '`name` `target` (a queue of the vhost; "" = they are dropped), and `ids`[] or `all` (with `from`
-      and `until` of the answer before); `refuse_drops` refuses a target whose length limit drops messages'
+      and `until` of the answer before); unless `refuse_drops` is false, it stops before a full target drops messages'
     result: '{"moved","missing","more","at","from","until"}; a message leaves once the target has it'
   migrate:
     arguments: '`name` (the step or `plan_back`; `_gradual` is appended for that option, and then `_vhost` if `vhost`

@@ -114,7 +114,8 @@ def test_the_tool_moves_chosen_found_or_all_messages(bed):
     for words in (("live",), ("live", "--all", "--text", "x"), ("", "--all")):
         bed.ctl("n2", "move_messages", "restored", *words, code=64)
     bed.ctl("n2", "move_messages", "restored", "missing", "--text", "nowhere", code=65)
-    channel.queue_declare("short", durable=True, arguments={"x-max-length": 2})
+    channel.queue_declare("short", durable=True, arguments={"x-max-length": 1})
+    channel.basic_publish("", "short", "live", PERSISTENT)
     shows(bed.ctl("n2", "move_messages", "restored", "short", "--all", code=70).text, "--allow-drops")
     bed.ctl("n2", "move_messages", "restored", "short", "--text", "nowhere", "--allow-drops")
     shows(bed.ctl("n2", "move_messages", "restored", "live", "--text", "BLUE").text, "Moved 2 messages")

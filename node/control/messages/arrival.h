@@ -8,7 +8,8 @@
 
 namespace warren::server {
 
-enum class Arrival : std::uint8_t { stored, refused, queue_gone, unreachable };
+/// After `unknown`, a commit has moved all its messages or none.
+enum class Arrival : std::uint8_t { stored, refused, queue_gone, unreachable, unknown };
 
 /// A confirm is no proof, because publishes to a queue that has ended are confirmed and dropped,
 /// perhaps before this node hears of the end. The target must therefore answer once more.

@@ -1,7 +1,6 @@
 #include "node/control/messages/dead_letter_batches.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <map>
@@ -9,11 +8,11 @@
 #include <span>
 
 #include "node/broker/definitions/admission.h"
-#include "node/clients/transaction_commit.h"
 #include "node/control/messages/arrival.h"
 #include "node/control/messages/last_death.h"
 #include "node/control/messages/queue_work.h"
 #include "node/control/messages/send_back_report.h"
+#include "node/control/messages/taken_messages.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 #include "node/queues/queue/transfers.h"
@@ -130,6 +129,7 @@ class LetterSending final : public LetterWork {
       case Arrival::stored: return LetterOutcome::sent;
       case Arrival::refused: return LetterOutcome::refused;
       case Arrival::queue_gone: return LetterOutcome::no_queue;
+      case Arrival::unknown: return LetterOutcome::unconfirmed;
       case Arrival::unreachable: break;
     }
     return LetterOutcome::unreachable;
@@ -151,11 +151,7 @@ class LetterSending final : public LetterWork {
       const auto now = static_cast<std::uint64_t>(broker.wall_ms());
       record = sent_back_record(one.message, *death, now, source);
     });
-    const bool is_atomic = broker::AtomicCommit::takes_part(queue.def()) &&
-                           broker::AtomicCommit::takes_part(target->def());
-    if (record)
-      is_atomic ? commit(target->def().uid, std::move(record))
-                : publish(*target, std::move(record));
+    if (record) send(*target, std::move(record));
     return taken != broker::Peeked::reading;
   }
 
@@ -169,50 +165,16 @@ class LetterSending final : public LetterWork {
     return false;
   }
 
-  /// The message leaves its queue and reaches the target in one commit.
-  void commit(metadata::QueueUid target, BlockRef block) {
-    const auto commit = broker::make_atomic_commit(call_.broker());
-    call_.broker().flow().count_bytes(block->size());
-    commit->add(std::move(block), {&target, 1});
-    commit->settle(queue_.lock(), {{holder_, broker::Settle::ack, {position()}}}, true);
-    expect_answer(nullptr);
-    commit->start(
-        [this, self = shared_from_this(), index = at_, target](broker::CommitResult result) {
-          const auto settle_now = [this, self, index, target, result] {
-            using enum broker::CommitResult;
-            settle(index, target,
-                   result == stored ? Arrival::stored
-                   : result == full ? Arrival::refused
-                                    : Arrival::unreachable);
-            if (is_uncertain(result)) outcomes_[index] = LetterOutcome::unconfirmed;
-          };
-          // The queue that answers must not be called.
-          boost::asio::post(call_.node.loop().io(), settle_now);
-        });
-  }
-
-  /// `batch` is null for a commit.
-  void expect_answer(const broker::PublishBatchRef& batch) {
+  void send(broker::QueueEndpoint& target, BlockRef record) {
     outcomes_[at_] = LetterOutcome::unconfirmed;
     if (unconfirmed_.empty()) watch_queue();
-    unconfirmed_.emplace(at_, batch);
-  }
-
-  void publish(broker::QueueEndpoint& target, BlockRef block) {
-    const metadata::QueueUid uid = target.def().uid;
-    const auto done = [this, self = shared_from_this(), index = at_, uid](Arrival arrival) {
-      settle(index, uid, arrival);
-    };
-    const broker::PublishBatchRef batch(
-        new broker::PublishBatch(std::make_shared<ArrivalCheck>(call_, uid, done)));
-    call_.broker().flow().count_bytes(block->size());
-    batch->block = std::move(block);
-    batch->count = 1;
-    expect_answer(batch);
-    const broker::RecordRef record{0, 0};
-    batch->expect();
-    target.publish(*batch, {&record, 1});
-    batch->answered();
+    unconfirmed_.emplace(at_, nullptr);
+    const auto done = [this, self = shared_from_this(), index = at_,
+                       uid = target.def().uid](Arrival arrival) { settle(index, uid, arrival); };
+    auto batch =
+        send_taken(call_, queue_.lock(), holder_, target, {{position(), std::move(record)}}, done);
+    if (const auto open = unconfirmed_.find(at_); open != unconfirmed_.end())
+      open->second = std::move(batch);
   }
 
   void settle(std::size_t index, metadata::QueueUid target, Arrival arrival) {

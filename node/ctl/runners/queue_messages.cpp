@@ -96,6 +96,7 @@ class MessageMover {
       if (outcome.exit != kExitOk) return outcome.exit;
       moved_ += integer_in(outcome.result, "moved");
       missing_ += integer_in(outcome.result, "missing");
+      is_uncertain_ |= flag_in(outcome.result, "uncertain");
       has_more = text_at(outcome.result, "more") == "true";
       for (const char* key : {"from", "until"}) choice[key] = integer_in(outcome.result, key);
       if (json::value* ids = choice.if_contains("ids")) {
@@ -129,10 +130,16 @@ class MessageMover {
   }
 
   std::string figures() const {
-    return fmt::format("Moved {} {}{}", moved_, moved_ == 1 ? "message" : "messages",
-                       missing_ == 0 ? "" : fmt::format("; {} no longer ready", missing_));
+    return fmt::format(
+        "Moved {} {}{}{}", moved_, moved_ == 1 ? "message" : "messages",
+        missing_ == 0 ? "" : fmt::format("; {} no longer ready", missing_),
+        is_uncertain_ ? "; a failover may have kept further moved messages out of this count" : "");
   }
-  json::object result() const { return {{"moved", moved_}, {"missing", missing_}}; }
+  json::object result() const {
+    json::object sums{{"moved", moved_}, {"missing", missing_}};
+    if (is_uncertain_) sums["uncertain"] = true;
+    return sums;
+  }
   bool has_missed() const { return missing_ != 0; }
 
  private:
@@ -140,7 +147,7 @@ class MessageMover {
   const Invocation& invocation_;
   ProgressLines progress_;
   std::int64_t moved_{0}, missing_{0};
-  bool has_checked_target_{false};
+  bool has_checked_target_{false}, is_uncertain_{false};
 };
 
 }  // namespace

@@ -132,8 +132,12 @@ class MessageMove : public std::enable_shared_from_this<MessageMove> {
     moved_ += number_at(*result, "moved");
     missing_ += number_at(*result, "missing");
     const auto* more = result->if_contains("more");
-    if (more == nullptr || *more != true)
-      return call_->ok({{word_, moved_}, {"missing", missing_}});
+    is_uncertain_ |= result->contains("uncertain");
+    if (more == nullptr || *more != true) {
+      json::object sums{{word_, moved_}, {"missing", missing_}};
+      if (is_uncertain_) sums["uncertain"] = true;
+      return call_->ok(sums);
+    }
     for (const char* key : {"from", "until"}) args_[key] = number_at(*result, key);
     if (auto* ids = args_.if_contains("ids")) {
       auto& left = ids->get_array();
@@ -147,6 +151,7 @@ class MessageMove : public std::enable_shared_from_this<MessageMove> {
   json::object args_;
   const char* word_;
   std::uint64_t moved_{0}, missing_{0};
+  bool is_uncertain_{false};
 };
 
 }  // namespace
@@ -241,6 +246,7 @@ void move_messages(const CallRef& call) {
       !may)
     return call->fail(may.error());
   args["target"] = name;
+  args["refuse_drops"] = body["allow_drops"] != true;
   std::make_shared<MessageMove>(call, std::move(args), "moved")->go_on();
 }
 

@@ -219,7 +219,7 @@ handlers:
       body: Move
       strict: true
       returns: object
-      statuses: {409: "The target refused a message, which stays in the queue with all later ones."}
+      statuses: {409: "The target refused a message or would drop another one for it. The message stays in the queue with all later ones."}
     send_back_messages:
       summary: Sends dead letters back to the queues in which they died
       body: SendBack
@@ -576,6 +576,7 @@ objects:
   Move:
     <<: *choice
     target: required string. A queue in the same virtual host.
+    allow_drops: boolean. Goes on although a full target then drops its oldest messages.
   NodeName:
     node: required string. The name of a node.
   Page:

@@ -46,7 +46,7 @@ inline constexpr RouteInputs kRouteInputs[] = {
     {"DELETE", "/queues/:vhost/:name/messages", "", "plan",
      "all", "ids", true, false},
     {"POST", "/queues/:vhost/:name/move", "", "",
-     "all", "ids target", true, false},
+     "all allow_drops", "ids target", true, false},
     {"POST", "/queues/:vhost/:name/send-back", "", "plan",
      "all dry_run progress", "ids", true, false},
     {"PUT", "/policies/:vhost/:name", "dry_run", "",

@@ -1,0 +1,56 @@
+#include "node/control/messages/taken_messages.h"
+
+#include <boost/asio/post.hpp>
+#include <utility>
+
+#include "node/clients/transaction_commit.h"
+
+namespace warren::server {
+namespace {
+
+Arrival arrival_of_commit(broker::CommitResult result) {
+  if (result == broker::CommitResult::stored) return Arrival::stored;
+  if (result == broker::CommitResult::full) return Arrival::refused;
+  return is_uncertain(result) ? Arrival::unknown : Arrival::unreachable;
+}
+
+}  // namespace
+
+bool moves_atomically(const metadata::QueueDef& source, const metadata::QueueDef& target) {
+  return broker::AtomicCommit::takes_part(source) && broker::AtomicCommit::takes_part(target);
+}
+
+broker::PublishBatchRef send_taken(const AdminCall& call,
+                                   const std::shared_ptr<broker::Queue>& source,
+                                   broker::HolderId holder, broker::QueueEndpoint& target,
+                                   std::vector<TakenMessage> messages, ArrivalCheck::Done done) {
+  const metadata::QueueUid uid = target.def().uid;
+  for (const TakenMessage& message : messages)
+    call.broker().flow().count_bytes(message.record->size());
+  if (moves_atomically(source->def(), target.def())) {
+    const auto commit = broker::make_atomic_commit(call.broker());
+    broker::CommitSettlement removal{holder, broker::Settle::ack, {}};
+    for (TakenMessage& message : messages) {
+      commit->add(std::move(message.record), {&uid, 1});
+      removal.positions.push_back(message.position);
+    }
+    commit->settle(source, {std::move(removal)}, true);
+    commit->start([&node = call.node, done = std::move(done)](broker::CommitResult result) {
+      // The queue that answers must not be called.
+      boost::asio::post(node.loop().io(), [done, result] { done(arrival_of_commit(result)); });
+    });
+    return nullptr;
+  }
+  broker::PublishBatchRef batch(
+      new broker::PublishBatch(std::make_shared<ArrivalCheck>(call, uid, std::move(done))));
+  batch->block = std::move(messages.front().record);
+  batch->count = 1;
+  batch->publisher_tag = broker::kExemptTag;
+  const broker::RecordRef record{0, 0};
+  batch->expect();
+  target.publish(*batch, {&record, 1});
+  batch->answered();
+  return batch;
+}
+
+}  // namespace warren::server
