@@ -11,7 +11,8 @@ Bridges::Bridges(Shovels::Links shovel_host, FederationLinks::Host federation_ho
       shovels_(std::move(shovel_host), sockets),
       federation_(std::move(federation_host), sockets) {
   sockets_.broker.on_effect([this](const metadata::Effect& effect) {
-    if (std::holds_alternative<metadata::ParametersChanged>(effect) ||
+    const auto* parameter = std::get_if<metadata::ParametersChanged>(&effect);
+    if ((parameter != nullptr && !parameter->vhost.empty()) ||
         std::holds_alternative<metadata::VhostDeleted>(effect))
       shovels_.want_review();
     federation_.note(effect);

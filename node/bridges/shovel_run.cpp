@@ -134,9 +134,54 @@ void ShovelRun::attach_deliveries(std::uint64_t first, std::uint64_t last) {
                  [to = move_outcome_](auto outcome) { *to = move_outcome_of(outcome); });
 }
 
+const metadata::QueueDef* ShovelRun::own_source(const std::string& queue) const {
+  const shovel::Uri& from = shovel_->uri_of(End::source);
+  return from.is_here() ? shared_.broker.catalogue().find_queue(from.vhost, queue) : nullptr;
+}
+
+std::optional<bool> ShovelRun::is_stream(const std::string& queue) const {
+  const metadata::QueueDef* source = own_source(queue);
+  return source != nullptr ? std::optional(source->type == metadata::QueueType::stream)
+                           : std::nullopt;
+}
+
+/// A shovel keeps its place when its addresses, passwords or other settings change.
+std::optional<shovel::StreamPlace> ShovelRun::stored_place(const std::string& queue) {
+  const shovel::Definition& definition = shovel_->definition();
+  const shovel::DeleteAfter& after = definition.source.delete_after;
+  const metadata::QueueDef* source = own_source(queue);
+  return place_.load(fmt::format(
+      "{} {} {} {} {} {} {} {}", shovel_->uri_of(End::source).vhost, queue,
+      source != nullptr ? source->uid : 0, definition.source.consumer_arguments.encode(),
+      static_cast<int>(after.kind), after.count, shovel_->uri_of(End::destination).vhost,
+      place(definition.destination)));
+}
+
+void ShovelRun::store_place(bool at_once) {
+  if (const auto reached = shovel_ && !finished_ ? shovel_->stream_place() : std::nullopt)
+    place_.store(*reached, at_once);
+}
+
+void ShovelRun::look_at_unconfirmed_moves() {
+  if (!shovel_->has_unconfirmed_moves() || looks_at_source_) return;
+  const metadata::QueueDef* def = own_source(shovel_->source_queue());
+  const auto source = def != nullptr ? shared_.broker.queues().endpoint(def->uid) : nullptr;
+  if (!source) return;
+  looks_at_source_ = true;
+  source->ask_stats(
+      [this, alive = std::weak_ptr<char>(alive_)](const broker::Asked<broker::QueueStats>& stats) {
+        if (alive.expired()) return;
+        looks_at_source_ = false;
+        if (stats.error == broker::QueueError::none)
+          shovel_->note_unacknowledged(stats.value.unacked);
+      });
+}
+
 void ShovelRun::tick() {
   if (!shovel_) return;
   links_.tick(*shovel_);
+  store_place(false);
+  look_at_unconfirmed_moves();
   if (finished_ && shared_.loop.running_ms() - finished_at_ > kAskAgain) finished();
 }
 
@@ -222,7 +267,7 @@ json::object ShovelRun::row() const {
     row["warning"] = warning;
   row["forwarded"] = status.forwarded;
   row["pending"] = status.pending;
-  row["refused"] = status.refused;
+  row["refused"] = status.refused + links_.partial_refusals();
   if (status.is_atomic) row["atomic"] = true;
   if (status.remaining) row["remaining"] = *status.remaining;
   return row;

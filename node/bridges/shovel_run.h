@@ -9,6 +9,7 @@
 #include <string>
 
 #include "node/bridges/engine_links.h"
+#include "node/bridges/place_record.h"
 #include "node/net/socket_session.h"
 #include "node/shovel/shovel.h"
 
@@ -28,6 +29,8 @@ class ShovelRun final : private shovel::ShovelHost {
   void tick();
   /// Disconnects both ends and starts again.
   void restart();
+  /// Stores the shovel's place in its source stream, if it has one.
+  void store_place(bool at_once);
   const metadata::ParameterDef& parameter() const { return parameter_; }
   /// Its row in shovel_status, without the node.
   boost::json::object row() const;
@@ -41,6 +44,11 @@ class ShovelRun final : private shovel::ShovelHost {
   bool can_commit_moves(const std::string& queue) const override;
   void attach_deliveries(std::uint64_t first, std::uint64_t last) override;
   shovel::MoveOutcome move_outcome() const override { return *move_outcome_; }
+  std::optional<bool> is_stream(const std::string& queue) const override;
+  std::optional<shovel::StreamPlace> stored_place(const std::string& queue) override;
+  /// Null unless the source is a queue of this cluster.
+  const metadata::QueueDef* own_source(const std::string& queue) const;
+  void look_at_unconfirmed_moves();
   void tell() const;
 
   SocketShared& shared_;
@@ -48,11 +56,12 @@ class ShovelRun final : private shovel::ShovelHost {
   const std::function<void()> done_;
   std::string fault_;  ///< why the parameter cannot be carried out
   EngineLinks links_{shared_, "shovel", "a shovel"};
+  PlaceRecord place_{shared_.broker, parameter_};
   std::optional<shovel::Shovel> shovel_;
   /// Shared with the destination's session, which may outlive the connection.
   std::shared_ptr<shovel::MoveOutcome> move_outcome_;
   std::int64_t changed_s_;
-  bool finished_{false};
+  bool finished_{false}, looks_at_source_{false};
   Millis finished_at_{0};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };

@@ -35,6 +35,7 @@ void Shovels::close() {
 
 bool Shovels::review_static() {
   if (!open_ || !static_enabled_ || sockets_.broker.catalogue().cluster().site.passive()) {
+    for (const auto& run : static_runs_) run->store_place(true);
     static_runs_.clear();
     return false;
   }
@@ -64,6 +65,7 @@ void Shovels::tick() {
 void Shovels::end() {
   if (!shovels_.empty())
     sockets_.broker.log().info(LogArea::general, "{} shovels stop on this node", shovels_.size());
+  for (const auto& [key, run] : shovels_) run->store_place(true);
   shovels_.clear();
   to_start_.clear();
 }
@@ -91,6 +93,7 @@ void Shovels::review() {
     if (stays) wanted.erase(found);
     at = stays ? std::next(at) : drop(at);
   }
+  PlaceRecord::delete_unused(sockets_.broker);
   const bool starts = !to_start_.empty();
   to_start_ = std::move(wanted);
   if (starts || to_start_.empty()) return;

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -70,9 +71,10 @@ void Shovel::enter(Status::State state, std::string reason) {
 void Shovel::tick() {
   if (phase_ != Phase::running) return;
   return_refused();
+  if (phase_ != Phase::running) return;
   settle();
   // A session of this node delays the confirm of a message that one of several queues refuses.
-  if (phase_ == Phase::running && !left_ && !batches_ && !speaks_amqp10(End::source) &&
+  if (phase_ == Phase::running && !left_ && !batches_ && !stream_ && !speaks_amqp10(End::source) &&
       uri_of(End::destination).is_here() && !definition_.destination.queue)
     acknowledge_each();
   look_for_end();
@@ -83,9 +85,14 @@ bool Shovel::reads(End end) const {
   return !blocked_ && !destination_is_full() && !(batches_ && batches_->is_full());
 }
 
+void Shovel::note_unacknowledged(std::uint64_t messages) {
+  const std::uint64_t own = std::min<std::uint64_t>(messages, unsettled_.sent());
+  unconfirmed_moves_ = std::min(unconfirmed_moves_, messages - own);
+}
+
 Status Shovel::status() const {
   Status out = status_;
-  out.pending = unsettled_.sent();
+  out.pending = unsettled_.sent() + unconfirmed_moves_;
   out.remaining = left_;
   out.blocked = blocked_;
   out.is_atomic = batches_.has_value();

@@ -14,6 +14,7 @@
 #include "node/shovel/engine.h"
 #include "node/shovel/move_batches.h"
 #include "node/shovel/stamp.h"
+#include "node/shovel/stream_progress.h"
 #include "node/shovel/translator.h"
 
 namespace warren::shovel {
@@ -37,6 +38,12 @@ class ShovelHost : public EngineHost {
   /// That commit is answered with commit-ok in any case, and move_outcome() then has its result.
   virtual void attach_deliveries(std::uint64_t /*first*/, std::uint64_t /*last*/) {}
   virtual MoveOutcome move_outcome() const { return MoveOutcome::not_atomic; }
+  /// Whether the source queue is a stream. The result is empty if the host cannot know that.
+  virtual std::optional<bool> is_stream(const std::string& /*queue*/) const { return std::nullopt; }
+  /// The last Shovel::stream_place() in that stream that the host has stored.
+  virtual std::optional<StreamPlace> stored_place(const std::string& /*queue*/) {
+    return std::nullopt;
+  }
 };
 
 struct Status {
@@ -63,6 +70,14 @@ class Shovel final : public Engine {
   bool reads(End end) const override;
   const Definition& definition() const { return definition_; }
   Status status() const;
+  std::optional<StreamPlace> stream_place() const {
+    return stream_ ? stream_->place(left_) : std::nullopt;
+  }
+  /// Whether commits with an unknown outcome may still wait for the destination. The host then
+  /// reports the source's number of unacknowledged messages, which include theirs.
+  bool has_unconfirmed_moves() const { return unconfirmed_moves_ != 0; }
+  void note_unacknowledged(std::uint64_t messages);
+  const std::string& source_queue() const { return queue_; }
 
  private:
   std::unique_ptr<Endpoint> make_endpoint(End end, ClientHandler& handler) override;
@@ -108,6 +123,9 @@ class Shovel final : public Engine {
 
   // messages
   void on_delivery(const Incoming& message) override;
+  /// Returns false if a delivery of a stream is not to be forwarded.
+  bool follows_place(const Incoming& message);
+  void forward(const Incoming& message);
   Result<void> publish(const Incoming& message);
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override;
   void acknowledge(std::size_t most);
@@ -119,6 +137,7 @@ class Shovel final : public Engine {
   /// Requires: the destination has a new channel.
   void switch_to_confirms();
   void return_refused();
+  void read_refused_again();
   void look_for_end();
   void finish();
 
@@ -135,6 +154,8 @@ class Shovel final : public Engine {
   bool source_awaits_acks_{false};  ///< it holds messages back until earlier ones are acknowledged
   std::vector<std::uint64_t> surplus_;  ///< deliveries beyond `left_`; at most `prefetch_`
   std::optional<MoveBatches> batches_;  ///< set while atomic commits are used
+  std::uint64_t unconfirmed_moves_{0};
+  std::optional<StreamProgress> stream_;  ///< set if the source is a stream
   Status status_;
 };
 

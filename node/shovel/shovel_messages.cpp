@@ -53,6 +53,20 @@ void Shovel::on_delivery(const Incoming& message) {
   const Endpoint* to = endpoint(End::destination);
   if (to == nullptr || !to->running()) return;  // both ends are being closed
   delivered_at_ = now_;
+  if (!stream_ || follows_place(message)) forward(message);
+}
+
+bool Shovel::follows_place(const Incoming& message) {
+  const StreamProgress::Verdict verdict = stream_->on_delivery(message);
+  if (verdict == StreamProgress::Verdict::skip)
+    client(End::source).send(amqp::BasicAck{message.tag, false});
+  if (verdict == StreamProgress::Verdict::replaced)
+    fail(End::source, "the stream has been replaced, and is read from the starting point");
+  return verdict == StreamProgress::Verdict::forward;
+}
+
+void Shovel::forward(const Incoming& message) {
+  const Endpoint* to = endpoint(End::destination);
   if (batches_) {
     if (left_ && batches_->size() >= *left_) return endpoint(End::source)->requeue(message.tag);
     batches_->add(message, now_);
@@ -98,6 +112,7 @@ void Shovel::acknowledge(std::size_t most) {
   if (Amqp10Endpoint* source = amqp10_end(End::source);
       source != nullptr && left_ && *left_ < prefetch_)
     source->lower_prefetch(static_cast<std::uint16_t>(*left_));
+  if (stream_) stream_->on_acknowledged(*tag);
   endpoint(End::source)->acknowledge(*tag);
 }
 
@@ -129,8 +144,11 @@ void Shovel::commit_next() {
   if (batches_->idle_for(now_) >= kIdle / 2) source_awaits_acks_ = true;
   const bool withholds =
       left_ && batches_->size() < *left_ && !source_awaits_acks_ && !batches_->is_full();
-  const std::size_t count = batches_->begin(
-      withholds ? *left_ - std::min<std::uint64_t>(*left_, prefetch_) : batches_->size(), now_);
+  const std::uint64_t wanted =
+      withholds ? *left_ - std::min<std::uint64_t>(*left_, prefetch_) : batches_->size();
+  // A destination that has not confirmed earlier commits gets single messages until it does.
+  const std::size_t count =
+      batches_->begin(unconfirmed_moves_ != 0 ? std::min<std::uint64_t>(wanted, 1) : wanted, now_);
   if (count == 0) return;
   Client& to = client(End::destination);
   for (std::size_t i = 0; i < count; ++i) {
@@ -157,12 +175,14 @@ void Shovel::on_committed() {
     case MoveOutcome::unknown: batches_->note_doubt(); [[fallthrough]];
     case MoveOutcome::refused: status_.refused += batches_->on_refused(now_) ? 1 : 0; return;
     case MoveOutcome::not_held:
+      unconfirmed_moves_ += batches_->in_doubt();
       if (left_) *left_ -= std::min<std::uint64_t>(*left_, batches_->in_doubt());
       leave();
       return start(now_);
     case MoveOutcome::not_atomic:
       return client(End::destination).reopen_channel([this] { switch_to_confirms(); });
   }
+  unconfirmed_moves_ = 0;  // A target gets the commits of one queue in their order.
   status_.forwarded += batches_->on_moved(now_);
   unsettled_.settle(published_ - batches_->size(), true, true);
   acknowledge(std::numeric_limits<std::size_t>::max());
@@ -189,11 +209,26 @@ void Shovel::switch_to_confirms() {
 /// messages circulate as fast as both brokers allow.
 void Shovel::return_refused() {
   if (unsettled_.refused() == 0 || now_ - returned_at_ < kRefusedPause) return;
+  if (stream_) return read_refused_again();
   returned_at_ = now_;
   status_.refused += requeue_refused();
   // The acknowledgement of a later delivery would include these.
   for (const std::uint64_t tag : surplus_) client(End::source).requeue(tag);
   surplus_.clear();
+}
+
+/// A stream would skip a message that is requeued, so the shovel subscribes again at its place.
+void Shovel::read_refused_again() {
+  if (unsettled_.sent() != 0) return;
+  returned_at_ = now_;
+  status_.refused += unsettled_.refused();
+  acknowledge(std::numeric_limits<std::size_t>::max());
+  for (const std::uint64_t tag : unsettled_.take_each_accepted()) {
+    stream_->on_overtaken(tag);
+    if (left_ && *left_ > 1) --*left_;
+  }
+  leave();
+  start(now_);
 }
 
 /// With queue-length, other consumers may have taken some of the counted messages, so an empty

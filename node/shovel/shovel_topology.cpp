@@ -87,13 +87,24 @@ void Shovel::declare_own_queue() {
 }
 
 Engine::Consumer Shovel::consumer() const {
-  return {queue_, std::string(kConsumerTag), definition_.source.consumer_arguments.encode(),
-          prefetch_, definition_.ack_mode == AckMode::no_ack};
+  FieldTable arguments = definition_.source.consumer_arguments;
+  if (stream_) stream_->resume_in(arguments);
+  return {queue_, std::string(kConsumerTag), arguments.encode(), prefetch_,
+          definition_.ack_mode == AckMode::no_ack};
 }
 
 void Shovel::consume(std::string queue, std::uint32_t messages) {
   queue_ = std::move(queue);
   surplus_.clear();
+  const bool has_offset = definition_.source.consumer_arguments.find(kStreamOffsetName) != nullptr;
+  if (definition_.source.address || !host_.is_stream(queue_).value_or(has_offset)) {
+    stream_.reset();
+  } else if (!stream_) {
+    const std::optional<StreamPlace> place = host_.stored_place(queue_);
+    stream_.emplace(place);
+    if (place && !left_) left_ = place->left;
+  }
+  if (stream_) stream_->on_subscribed();
   const DeleteAfter& after = definition_.source.delete_after;
   if (!left_ && after.kind != DeleteAfter::Kind::never)
     left_ = after.kind == DeleteAfter::Kind::count ? after.count : messages;
