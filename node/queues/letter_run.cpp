@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/hashes.h"
 #include "node/queues/queue/once/transfer_numbers.h"
 
 namespace warren::broker {
@@ -26,9 +27,8 @@ class DeadLetterReceipt final : public Publisher {
 /// hold does not stop a message that returns to its queue.
 std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way) {
   const bool has_died = (MessageView(way.block->data()).flags() & kDeadLettered) != 0;
-  std::uint64_t hash = 0xCBF29CE484222325;  // FNV-1a. It is logged, so it must never change.
-  for (const char c : target.name) hash = (hash ^ static_cast<std::uint8_t>(c)) * 0x100000001B3;
-  return hash ^ (target.delays ? 1U : 0U) ^ (has_died ? 2U : 0U);
+  // The line is logged, so it must never change.
+  return fnv1a_64(target.name) ^ (target.delays ? 1U : 0U) ^ (has_died ? 2U : 0U);
 }
 
 bool LetterRun::has_room_for(const Departure& way, const TransferTicket* ticket) const {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/hashes.h"
 #include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "cluster/transport/calls/packed_text.h"
@@ -36,13 +37,6 @@ bool is_recent_run(std::string_view run, std::uint64_t now_ms) {
   std::uint64_t began_ms = 0;
   (void)std::from_chars(run.data(), run.data() + run.size(), began_ms);
   return now_ms < began_ms + kResumeWithinMs;
-}
-
-/// FNV-1a. Every release must compute the same value, so that it can finish another's restore.
-std::uint64_t restore_hash(std::string_view text) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  for (const char byte : text) hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3;
-  return hash;
 }
 
 /// A node of release 0.8.0 reports these facts as false while its feature flags are disabled.
@@ -143,7 +137,8 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   std::ranges::stable_sort(queues_, {}, [](const Queue& queue) {
     return queue.saved->queue.type == "stream" ? 0 : queue.target.name.delayed ? 2 : 1;
   });
-  key_ = fmt::format("{:016x}", restore_hash(identity));
+  // Every release must compute the same key and sources, so that it can finish another's restore.
+  key_ = fmt::format("{:016x}", fnv1a_64(identity));
   const auto catalogue = link_.catalogue(key_);
   if (!catalogue) return catalogue.error();
   if (auto able = check_can_restore(catalogue->facts); !able) return able;
@@ -164,7 +159,7 @@ Result<> Restore::find_targets(const ClusterCatalogue& catalogue) {
     if (queue.saved->messages == 0) continue;
     const auto found = catalogue.queues.find(queue.target.name);
     queue.target.uid = found != catalogue.queues.end() ? found->second.uid : 0;
-    queue.target.source = restore_hash(fmt::format("{} {}", run_, queue.number)) >> 1 | 1;
+    queue.target.source = fnv1a_64(fmt::format("{} {}", run_, queue.number)) >> 1 | 1;
     queue.target.restore = key_;
     targets.push_back(&queue.target);
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/plumbing/hashes.h"
+
 namespace warren::broker {
 
 Result<MessageView> RunWalk::advance_to(Position p) {
@@ -20,10 +22,7 @@ std::uint64_t fingerprint_of(const MessageView& message) {
   constexpr std::size_t kEndBytes = 512;
   const std::string_view record = message.record();
   const std::size_t bytes = std::min(kEndBytes, record.size());
-  std::uint64_t hash = 0xcbf29ce484222325ULL;
-  for (const std::string_view end : {record.substr(0, bytes), record.substr(record.size() - bytes)})
-    for (const char byte : end) hash = (hash ^ static_cast<std::uint8_t>(byte)) * 0x100000001b3ULL;
-  return hash | 1;
+  return fnv1a_64(record.substr(record.size() - bytes), fnv1a_64(record.substr(0, bytes))) | 1;
 }
 
 Result<std::uint64_t> fingerprint_at(ContentsSource& source, Position p) {

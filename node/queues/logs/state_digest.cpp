@@ -1,17 +1,12 @@
 #include "node/queues/logs/state_digest.h"
 
+#include "base/plumbing/hashes.h"
 #include "node/queues/logs/copy_machine.h"
 
 namespace warren::queue_logs {
 
-/// The finalizer of SplitMix64, applied to each number in turn.
 std::uint64_t digest_with(std::uint64_t digest, std::initializer_list<std::uint64_t> numbers) {
-  for (const std::uint64_t number : numbers) {
-    digest += number + 0x9E3779B97F4A7C15ULL;
-    digest = (digest ^ (digest >> 30)) * 0xBF58476D1CE4E5B9ULL;
-    digest = (digest ^ (digest >> 27)) * 0x94D049BB133111EBULL;
-    digest ^= digest >> 31;
-  }
+  for (const std::uint64_t number : numbers) digest = split_mix(digest + number + kSplitMixStep);
   return digest;
 }
 
