@@ -12,6 +12,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/plumbing/durable_file.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/queues/logs/content_comparison.h"
 #include "node/queues/logs/copy_audit.h"
@@ -22,7 +23,6 @@
 #include "node/runtime/digest_calls.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
-#include "storage/disc/lost_ranges.h"
 
 namespace warren::server {
 
@@ -53,7 +53,8 @@ Result<std::vector<std::string>> keep_outvoted_file(const std::string& folder,
   constexpr std::size_t kFiles = 16;
   std::error_code ec;
   std::filesystem::create_directories(folder, ec);
-  if (auto written = storage::replace_file(folder, name, text); !written) return written.error();
+  if (auto written = replace_file(folder + "/" + name, text, 0640); !written)
+    return written.error();
   std::set<std::filesystem::path> older;
   for (std::filesystem::directory_iterator at(folder, ec), end; !ec && at != end; at.increment(ec))
     if (at->path().extension() == ".jsonl" && at->path().filename() != name)

@@ -1,6 +1,5 @@
 #include "node/runtime/foreign_data.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -8,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/plumbing/durable_file.h"
 #include "base/text.h"
 #include "cluster/membership/local_state.h"
 
@@ -44,17 +44,9 @@ std::string running_on(const std::string& data_dir) {
 }
 
 Result<void> write_note(const fs::path& folder, const std::string& definitions) {
-  std::error_code error;
-  fs::create_directories(folder, error);
-  const std::string file = folder / kNote;
-  const int fd = error ? -1 : ::open(file.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
-  const bool written = fd >= 0 &&
-                       ::write(fd, definitions.data(), definitions.size()) ==
-                           static_cast<ssize_t>(definitions.size()) &&
-                       ::fsync(fd) == 0;
-  if (fd >= 0) ::close(fd);
-  if (written) return {};
-  return make_error(Errc::io, "cannot write " + file);
+  std::error_code ignored;  // replace_file() reports a missing folder
+  fs::create_directories(folder, ignored);
+  return replace_file(folder / kNote, definitions, 0640);
 }
 
 Result<void> move_folder(const fs::path& from, const fs::path& to) {

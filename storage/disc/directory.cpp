@@ -109,7 +109,7 @@ Result<DirectoryState> inspect_directory(const std::string& directory) {
 }
 
 Result<void> mark_made(const std::string& directory) {
-  return warren::replace_file(directory + kMarkFile, kMark, 0644);
+  return replace_file(directory + kMarkFile, kMark, 0644);
 }
 
 Result<void> cut_log(const WalScan& scan) {

@@ -24,11 +24,6 @@ std::string key_behind(Keyspace space, std::string_view key) {
   return log_key(load_be<GroupUid>(key.data()), load_be<std::uint64_t>(key.data() + 8) + 1);
 }
 
-Result<void> replace_file(const std::string& directory, const std::string& name,
-                          std::string_view bytes) {
-  return warren::replace_file(directory + "/" + name, bytes, 0640);
-}
-
 Result<void> LostRanges::load() {
   const std::string path = directory_ + "/" + kLostRowsFile;
   if (::access(path.c_str(), F_OK) != 0 && errno == ENOENT) return {};
@@ -61,7 +56,7 @@ Result<void> LostRanges::save(const std::vector<LostRows>& ranges) const {
   }
   std::string bytes;
   ByteWriter(bytes).u32(crc32c(0, body));
-  return replace_file(directory_, kLostRowsFile, bytes + body);
+  return replace_file(directory_ + "/" + kLostRowsFile, bytes + body, 0640);
 }
 
 Result<void> LostRanges::add(const std::vector<LostRows>& ranges) {

@@ -57,8 +57,4 @@ class LostRanges {
 /// The smallest key after `key` that a row of this keyspace can have.
 std::string key_behind(Keyspace space, std::string_view key);
 
-/// Atomically replaces a small file in the directory, and syncs it. Errors: io.
-Result<void> replace_file(const std::string& directory, const std::string& name,
-                          std::string_view bytes);
-
 }  // namespace warren::storage

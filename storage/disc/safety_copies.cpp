@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/durable_file.h"
 #include "storage/disc/lost_ranges.h"
 #include "storage/disc/safety_copy.h"
 #include "storage/disc/vital_ranges.h"
@@ -132,7 +133,8 @@ void SafetyCopies::restore_manifest(const std::string& name) {
     if (copy->differing_bytes() != 0) note_restored(path, copy->restore());
     const std::string current = current_manifest();
     if (current.empty() || !is_present(directory_ + "/" + current))
-      note_restored(directory_ + "/CURRENT", replace_file(directory_, "CURRENT", name + "\n"));
+      note_restored(directory_ + "/CURRENT",
+                    replace_file(directory_ + "/CURRENT", name + "\n", 0640));
   }
   SafetyCopy::remove(path);
 }

@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/plumbing/durable_file.h"
 #include "storage/disc/bodies/body_family.h"
 #include "storage/disc/safety_copy.h"
 
@@ -117,7 +118,8 @@ bool TableScrub::confine_now(const rocksdb::Status& status) {
 
 void TableScrub::save_times() {
   const std::string times = fmt::format("{} {}\n", counted_from_ms_, state().last_pass_ms);
-  (void)replace_file(links_.directory, kScrubTimesFile, times);  // else the next pass comes early
+  // After a failure, the next pass comes early.
+  (void)replace_file(links_.directory + "/" + kScrubTimesFile, times, 0640);
 }
 
 void TableScrub::work() {
