@@ -1,12 +1,11 @@
 #include "node/queues/stream/pack_messages.h"
 
-#include <zlib.h>
-
 #include <array>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/field_table.h"
+#include "base/plumbing/gzip.h"
 #include "node/message/properties.h"
 
 namespace warren::broker {
@@ -23,16 +22,8 @@ EntryDecoder& installed_entry_decoder() {
 
 /// Returns whether `packed` is gzip data of exactly the size of `plain`.
 bool gunzip_batch(std::string_view packed, std::string& plain) {
-  z_stream stream{};
-  constexpr int kGzipWindow = 15 + 16;
-  if (inflateInit2(&stream, kGzipWindow) != Z_OK) return false;
-  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  stream.avail_in = static_cast<uInt>(packed.size());
-  stream.next_out = reinterpret_cast<Bytef*>(plain.data());
-  stream.avail_out = static_cast<uInt>(plain.size());
-  const bool whole = inflate(&stream, Z_FINISH) == Z_STREAM_END && stream.avail_out == 0;
-  inflateEnd(&stream);
-  return whole;
+  Inflater inflater;
+  return inflater.read(packed, plain) == plain.size() && inflater.state() == Inflater::State::ended;
 }
 
 BlockRef record_with_body(std::string_view body, const FieldTable& headers, std::string_view stream,
