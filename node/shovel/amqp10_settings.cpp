@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <array>
 #include <boost/json/value.hpp>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 #include <utility>
 
+#include "base/plumbing/strings.h"
 #include "node/wire/amqp10/types/writer.h"
 
 namespace warren::shovel {
@@ -52,10 +52,7 @@ std::string encode_simple_value(const boost::json::value& value) {
 std::optional<std::int64_t> property_number(const boost::json::value& value) {
   if (const auto* number = value.if_int64()) return *number;
   const auto* text = value.if_string();
-  if (text == nullptr) return std::nullopt;
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text->begin(), text->end(), number);
-  return error == std::errc{} && end == text->end() ? std::optional(number) : std::nullopt;
+  return text == nullptr ? std::nullopt : number_from<std::int64_t>(*text);
 }
 
 std::string encode_section_property(Type type, const boost::json::value& value) {

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cmath>
 
 #include "base/json_text.h"
+#include "base/plumbing/strings.h"
 #include "node/shovel/uri.h"
 
 namespace warren::shovel::checks {
@@ -22,7 +22,7 @@ std::string_view view(const json::string& text) { return {text.data(), text.size
 
 /// Faults go to the log and to users who may not read the parameter.
 bool may_hold_password(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  text = to_lower(text);
   constexpr std::array kSigns{"://", "@", "pass", "pwd", "secret", "token", "uri", "url", "cred"};
   return std::any_of(kSigns.begin(), kSigns.end(),
                      [&](const char* sign) { return text.find(sign) != std::string::npos; });

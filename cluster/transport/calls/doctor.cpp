@@ -1,6 +1,7 @@
 #include "cluster/transport/calls/doctor.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -28,12 +29,6 @@ constexpr const char* kOk = "ok";
 constexpr const char* kWarning = "warning";
 constexpr const char* kFailed = "failed";
 constexpr const char* kSkipped = "skipped";
-
-std::string joined(const std::vector<std::string>& words) {
-  std::string all;
-  for (const std::string& word : words) all += (all.empty() ? "" : ", ") + word;
-  return all;
-}
 
 Millis wall_now() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -132,13 +127,13 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
       return say("own name", kFailed,
                  fmt::format("{} resolves to {}, which is not an address of this host; correct "
                              "/etc/hosts or the DNS",
-                             host, joined(*addresses)));
+                             host, fmt::join(*addresses, ", ")));
     }
     const bool inside = std::all_of(addresses->begin(), addresses->end(), [](const std::string& a) {
       return a.starts_with("127.") || a == "::1";
     });
     say("own name", kOk,
-        fmt::format("{} resolves to {}{}; inter-node port {}", host, joined(*addresses),
+        fmt::format("{} resolves to {}{}; inter-node port {}", host, fmt::join(*addresses, ", "),
                     inside ? " (only inside this host: others must resolve it to another address)"
                            : "",
                     options_.own_port));
@@ -161,10 +156,10 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
         !find_node(options_.other, options_.registry)) {
       fail_at("name", fmt::format("{} resolves to {}, which is this host, and no node {} runs here; "
                                   "correct /etc/hosts or the DNS",
-                                  host, joined(*addresses), options_.other));
+                                  host, fmt::join(*addresses, ", "), options_.other));
       return false;
     }
-    say("name", kOk, fmt::format("{} resolves to {}", host, joined(*addresses)));
+    say("name", kOk, fmt::format("{} resolves to {}", host, fmt::join(*addresses, ", ")));
     return true;
   }
 

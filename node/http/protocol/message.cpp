@@ -6,6 +6,7 @@
 #include <ctime>
 
 #include "base/encoding.h"
+#include "base/plumbing/strings.h"
 
 namespace warren::http {
 
@@ -44,7 +45,7 @@ bool Request::flag(const std::string& name) const {
 }
 
 std::optional<bool> read_query_flag(std::string_view text) {
-  const std::string word = lower_case(text);
+  const std::string word = to_lower(text);
   if (word == "true" || word == "1") return true;
   if (word == "false" || word == "0") return false;
   return std::nullopt;
@@ -61,12 +62,6 @@ std::string quote_plus(std::string_view text) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '-' || c == '_' || c == '.';
   };
   return percent_encode(text, keep, Plus::space);
-}
-
-std::string lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return out;
 }
 
 /// The target without the scheme and host that some clients put before the path (RFC 9112, 3.2.2).

@@ -73,7 +73,6 @@ struct Response {
 std::optional<std::string> decode_text(std::string_view text, Plus plus = Plus::literal);
 /// Reads `true` and `false` in any case, `1` and `0`. Any other text gives nothing.
 std::optional<bool> read_query_flag(std::string_view text);
-std::string lower_case(std::string_view text);
 /// Escapes all but letters, digits and -_. ; a space becomes '+'.
 std::string quote_plus(std::string_view text);
 

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/lenient_values.h"
+#include "base/plumbing/strings.h"
 #include "node/http/protocol/session.h"
 #include "node/http/server/plan.h"
 #include "node/http/server/route_inputs.h"
@@ -39,7 +40,7 @@ bool is_listed_input(std::string_view names, std::string_view name) {
 
 /// Makes `dry_run`, `dry-run` and `dryRun` equal.
 std::string without_spelling(std::string_view text) {
-  std::string plain = lower_case(text);
+  std::string plain = to_lower(text);
   std::erase_if(plain, [](char c) { return c == '_' || c == '-' || c == ' '; });
   return plain;
 }
