@@ -28,7 +28,8 @@ std::size_t utf8_length(std::string_view text) {
 
 bool is_utf8(std::string_view bytes) {
   while (!bytes.empty()) {
-    const std::size_t length = utf8_length(bytes);
+    const bool is_ascii = static_cast<unsigned char>(bytes.front()) < 0x80;
+    const std::size_t length = is_ascii ? 1 : utf8_length(bytes);
     if (length == 0) return false;
     bytes.remove_prefix(length);
   }
