@@ -44,6 +44,25 @@ Result<Code> compile(std::string_view pattern) {
 
 }  // namespace
 
+Result<std::string> replace_matches(std::string_view pattern, std::string_view subject,
+                                    std::string_view replacement) {
+  const auto code = compile(pattern);
+  if (!code) return code.error();
+  std::string out;
+  PCRE2_SIZE size = subject.size() + 1;
+  int status = PCRE2_ERROR_NOMEMORY;
+  for (int attempt = 0; attempt < 2 && status == PCRE2_ERROR_NOMEMORY; ++attempt) {
+    out.resize(size);  // an attempt without enough room sets the size that is needed
+    status = pcre2_substitute(code->get(), reinterpret_cast<PCRE2_SPTR>(subject.data()), subject.size(), 0,
+                              PCRE2_SUBSTITUTE_GLOBAL | PCRE2_SUBSTITUTE_OVERFLOW_LENGTH, nullptr, nullptr,
+                              reinterpret_cast<PCRE2_SPTR>(replacement.data()), replacement.size(),
+                              reinterpret_cast<PCRE2_UCHAR*>(out.data()), &size);
+  }
+  if (status < 0) return make_error(Errc::invalid_argument, error_text(status));
+  out.resize(size);
+  return out;
+}
+
 /// A pattern with its program, or with the reason why it has none.
 struct Patterns::Compiled {
   std::string text;

@@ -24,6 +24,12 @@ inline constexpr std::size_t kPatternBytesMax = 64 * 1024;
 /// Errors: invalid_argument, with the reason and its place.
 Result<void> check_pattern(std::string_view pattern);
 
+/// Replaces every match. `$1` in the replacement stands for the first group. The pattern is compiled
+/// for this call alone, and the work is not limited as it is in Patterns.
+/// Errors: invalid_argument.
+Result<std::string> replace_matches(std::string_view pattern, std::string_view subject,
+                                    std::string_view replacement);
+
 class Patterns {
  public:
   explicit Patterns(std::size_t capacity = kPatternsMax, std::uint32_t match_limit = kMatchLimit);

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <cstdlib>
 #include <functional>
-#include <regex>
 
 #include "base/plumbing/json_reader.h"
+#include "node/access/patterns.h"
 #include "node/config/formats/erlang_terms.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/terms.h"
@@ -26,18 +26,17 @@ struct Call {
 /// Parses an expression that consists of a single call. `node()` has no module, and strings are
 /// binaries.
 std::optional<Call> parse_call(const std::string& expression, const std::string& node) {
-  constexpr std::size_t kMaxExpression = 4'096;  // std::regex takes stack for each character
-  if (expression.size() > kMaxExpression) return std::nullopt;
-  static const std::regex kCall(R"(\s*(\w+:\w+|node)\s*\(([\s\S]*)\)\s*\.?\s*)");
-  static const std::regex kThisNode(R"(\bnode\(\))");
-  static const std::regex kBinary(R"re(\blist_to_binary\(\s*("(?:[^"\\]|\\.)*")\s*\))re");
-  std::smatch parts;
-  if (!std::regex_match(expression, parts, kCall)) return std::nullopt;
-  const std::string binaries = std::regex_replace(parts[2].str(), kBinary, "$1");
-  const std::string arguments = std::regex_replace(binaries, kThisNode, "'" + node + "'");
-  auto term = config::parse_term("{" + arguments + "}.", "expression");
+  constexpr std::string_view kCall = R"((?s)\A\s*(\w+:\w+|node)\s*\((.*)\)\s*\.?\s*\z)";
+  constexpr std::string_view kBinary = R"re(\blist_to_binary\(\s*("(?:[^"\\]|\\.)*")\s*\))re";
+  const auto name = access::replace_matches(kCall, expression, "$1");
+  if (!name || *name == expression) return std::nullopt;
+  auto text = access::replace_matches(kCall, expression, "{$2}.");
+  if (text) text = access::replace_matches(kBinary, *text, "$1");
+  if (text) text = access::replace_matches(R"(\bnode\(\))", *text, "'" + node + "'");
+  if (!text) return std::nullopt;
+  auto term = config::parse_term(*text, "expression");
   if (!term) return std::nullopt;
-  return Call{parts[1].str(), std::move(term->items)};
+  return Call{*name, std::move(term->items)};
 }
 
 int print_term(Context& context, const Term& term) {

@@ -59,5 +59,13 @@ TEST(Patterns, keeps_a_bounded_number_and_the_recent_ones) {
   }
 }
 
+TEST(ReplaceMatchesTest, EveryMatchIsReplacedWhateverTheLengthOfTheResult) {
+  EXPECT_EQ(*replace_matches("a(.)", "a1-a2", "<$1$1$1>"), "<111>-<222>");
+  EXPECT_EQ(*replace_matches("a", "banana", ""), "bnn");
+  EXPECT_EQ(*replace_matches("x", "", "y"), "");
+  EXPECT_FALSE(replace_matches("(", "a", ""));
+  EXPECT_FALSE(replace_matches("a", "a", "$1"));
+}
+
 }  // namespace
 }  // namespace warren::access
