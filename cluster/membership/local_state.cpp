@@ -1,5 +1,7 @@
 #include "cluster/membership/local_state.h"
 
+#include "base/plumbing/durable_file.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/membership/node_view.h"
 
 #include <boost/json.hpp>
@@ -25,53 +27,6 @@ constexpr std::size_t kFileMax = 1 << 20;
 
 Error damaged(std::string what) {
   return make_error(Errc::corruption, "the cluster state file is damaged: " + std::move(what));
-}
-
-/// A hexadecimal id, or nothing when the text is none. "" is allowed and means none.
-std::optional<std::string> id_of(const json::object& from, const char* key) {
-  const json::value* value = from.if_contains(key);
-  if (value == nullptr || !value->is_string()) return std::nullopt;
-  auto bytes = from_hex({value->get_string().data(), value->get_string().size()});
-  if (!bytes || (!bytes->empty() && bytes->size() != kIdBytes)) return std::nullopt;
-  return bytes;
-}
-
-bool flag_of(const json::object& from, const char* key) {
-  const json::value* value = from.if_contains(key);
-  return value != nullptr && value->is_bool() && value->get_bool();
-}
-
-std::string text_of(const json::object& from, const char* key) {
-  const json::value* value = from.if_contains(key);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
-}
-
-Result<metadata::MemberDef> member_of(const json::value& value) {
-  const json::object* from = value.if_object();
-  if (from == nullptr) return damaged("a member is no object");
-  auto id = id_of(*from, "node_id");
-  metadata::MemberDef member;
-  if (!id || id->empty()) return damaged("a member has no valid node_id");
-  member.node_id = *id;
-  member.id = member_number(*id);
-  member.name = text_of(*from, "name");
-  member.ram = flag_of(*from, "ram");
-  member.witness = flag_of(*from, "witness");
-  if (member.name.empty()) return damaged("a member has no name");
-  return member;
-}
-
-/// A list of names that may lack; false when it is something else.
-bool take_names(const json::object& from, const char* key, std::vector<std::string>& into) {
-  const json::value* value = from.if_contains(key);
-  if (value == nullptr) return true;
-  const json::array* list = value->if_array();
-  if (list == nullptr) return false;
-  for (const auto& name : *list) {
-    if (!name.is_string()) return false;
-    into.emplace_back(name.get_string());
-  }
-  return true;
 }
 
 Error file_error(const char* what, const std::string& path) {
@@ -159,63 +114,42 @@ std::string encode(const LocalState& state) {
 Result<LocalState> decode(std::string_view text) {
   boost::system::error_code ec;
   const json::value parsed = json::parse({text.data(), text.size()}, ec);
-  const json::object* from = ec ? nullptr : parsed.if_object();
-  if (from == nullptr) return damaged("no JSON object");
-  const json::value* format = from->if_contains("format");
-  if (format == nullptr || !format->is_int64()) return damaged("no format");
-  if (format->get_int64() > kFormat)
+  if (ec) return damaged("no JSON object");
+  const JsonReader from(parsed);
+  if (const std::int64_t format = from["format"].integer(); format > kFormat)
     return make_error(Errc::unsupported, fmt::format("the cluster state file has format {}: written by a "
-                                                     "newer release", format->get_int64()));
+                                                     "newer release", format));
   LocalState state;
-  const auto node_id = id_of(*from, "node_id"), cluster_id = id_of(*from, "cluster_id"),
-             joining = id_of(*from, "joining_as"),
-             // Files of before do not have it.
-             joining_cluster = from->contains("joining_cluster") ? id_of(*from, "joining_cluster") : std::string();
-  if (!node_id || node_id->empty()) return damaged("no valid node_id");
-  if (!cluster_id || !joining || !joining_cluster) return damaged("no valid cluster_id or joining_as");
-  state.node_id = *node_id;
-  state.cluster_id = *cluster_id;
-  state.joining_as = *joining;
-  state.joining_cluster = *joining_cluster;
-  const json::value* incarnation = from->if_contains("incarnation");
-  if (incarnation == nullptr || !incarnation->is_int64() || incarnation->get_int64() < 0)
-    return damaged("no valid incarnation");
-  state.incarnation = static_cast<std::uint64_t>(incarnation->get_int64());
-  state.cluster_name = text_of(*from, "cluster_name");
-  state.ram = flag_of(*from, "ram");
-  state.witness = flag_of(*from, "witness");
-  state.wipe = flag_of(*from, "wipe");
-  state.synced = flag_of(*from, "synced");
-  state.force_boot = flag_of(*from, "force_boot");
-  state.taking_over = flag_of(*from, "taking_over");
-  state.rested = flag_of(*from, "rested");
-  state.rested_copies = flag_of(*from, "rested_copies");
-  state.recovers_queues = flag_of(*from, "recovers_queues");
-  state.keep_store = text_of(*from, "keep_store");
+  state.node_id = read_id(from["node_id"]);
+  state.cluster_id = read_id(from["cluster_id"], true);
+  state.joining_as = read_id(from["joining_as"], true);
+  if (from["joining_cluster"].exists()) state.joining_cluster = read_id(from["joining_cluster"], true);
+  state.incarnation = from["incarnation"].number();
+  state.cluster_name = text_in(from, "cluster_name");
+  state.ram = flag_in(from, "ram");
+  state.witness = flag_in(from, "witness");
+  state.wipe = flag_in(from, "wipe");
+  state.synced = flag_in(from, "synced");
+  state.force_boot = flag_in(from, "force_boot");
+  state.taking_over = flag_in(from, "taking_over");
+  state.rested = flag_in(from, "rested");
+  state.rested_copies = flag_in(from, "rested_copies");
+  state.recovers_queues = flag_in(from, "recovers_queues");
+  state.keep_store = text_in(from, "keep_store");
   if (!state.keep_store.empty() && state.keep_store != kDamagedStore) state.keep_store = kKeptStore;
-  for (const auto& [key, into] : {std::pair{"formerly", &state.formerly}, {"left_behind", &state.left_behind}}) {
-    std::vector<std::string> texts;
-    if (!take_names(*from, key, texts)) return damaged(fmt::format("{} is no list of ids", key));
-    for (const auto& text : texts) {
-      auto id = from_hex(text);
-      if (!id || id->size() != kIdBytes) return damaged(fmt::format("no valid id in {}", key));
-      into->push_back(std::move(*id));
-    }
+  state.formerly = read_ids(from["formerly"]);
+  state.left_behind = read_ids(from["left_behind"]);
+  state.forget = read_names(from["forget"]);
+  state.flags = read_names(from["flags"]);
+  state.release = text_in(from, "release");
+  state.founding = read_founding(from["founding"]);
+  state.older_cluster_node = text_in(from, "older_cluster_node");
+  for (const JsonReader& member : from["members"].items()) {
+    const std::string id = read_id(member["node_id"]), name = member["name"].text();
+    if (name.empty()) member["name"].reject("a node name");
+    state.members.push_back({member_number(id), id, name, flag_in(member, "ram"), flag_in(member, "witness")});
   }
-  if (!take_names(*from, "forget", state.forget)) return damaged("forget is no list of names");
-  if (!take_names(*from, "flags", state.flags)) return damaged("flags is no list of names");
-  state.release = text_of(*from, "release");
-  auto founding = founding_in(*from);
-  if (!founding) return damaged("no valid founding");
-  state.founding = std::move(*founding);
-  state.older_cluster_node = text_of(*from, "older_cluster_node");
-  const json::value* members = from->if_contains("members");
-  if (members == nullptr || !members->is_array()) return damaged("no members");
-  for (const auto& item : members->get_array()) {
-    auto member = member_of(item);
-    if (!member) return member.error();
-    state.members.push_back(std::move(*member));
-  }
+  if (!from.ok()) return damaged(from.fault());
   return state;
 }
 

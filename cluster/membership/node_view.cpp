@@ -2,6 +2,8 @@
 
 #include <boost/json.hpp>
 
+#include "base/plumbing/json_reader.h"
+
 namespace warren::membership {
 
 namespace json = boost::json;
@@ -12,35 +14,33 @@ constexpr std::size_t kMembersMax = 1024;
 constexpr std::size_t kNameMax = 255;
 constexpr std::size_t kFlagsMax = 1024;
 
-std::string text_of(const json::object& from, const char* key) {
-  const json::value* value = from.if_contains(key);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
-}
-
-bool flag_of(const json::object& from, const char* key) {
-  const json::value* value = from.if_contains(key);
-  return value != nullptr && value->is_bool() && value->get_bool();
-}
-
-/// An id of 16 bytes in hexadecimal; `may_lack`: or none.
-Result<std::string> id_of(const json::object& from, const char* key, bool may_lack) {
-  const std::string text = text_of(from, key);
-  if (text.empty() && may_lack) return std::string();
-  auto bytes = from_hex(text);
-  if (!bytes || bytes->size() != kIdBytes)
-    return make_error(Errc::invalid_argument, std::string("'") + key + "' is no id of 16 bytes");
-  return *bytes;
-}
-
-Result<std::string> name_of(const json::object& from, const char* key) {
-  std::string name = text_of(from, key);
-  if (name.empty() || name.size() > kNameMax || name.find('@') == std::string::npos)
-    return make_error(Errc::invalid_argument, std::string("'") + key + "' is no node name");
+std::string read_node_name(const JsonReader& field) {
+  std::string name = field.text();
+  if (name.size() > kNameMax || name.find('@') == std::string::npos) field.reject("a node name");
   return name;
 }
 
-Error strange(const char* what) {
-  return make_error(Errc::corruption, std::string("the peer's answer is not understood: ") + what);
+std::vector<metadata::MemberDef> read_members(const JsonReader& list) {
+  std::vector<metadata::MemberDef> members;
+  for (const JsonReader& from : list.items(kMembersMax)) {
+    const std::string id = read_id(from["node_id"]);
+    members.push_back({member_number(id), id, read_node_name(from["name"]), flag_in(from, "ram"), flag_in(from, "witness")});
+  }
+  return members;
+}
+
+FlagView read_flag_view(const std::string& node, const JsonReader& from) {
+  FlagView view{node, text_in(from, "version"), {}, {}, {}};
+  for (const auto& [key, into] : {std::pair{"known", &view.known}, {"required", &view.required}, {"enabled", &view.enabled}})
+    for (const JsonReader& name : from[key].items(kFlagsMax))
+      if (into->insert(name.text()).first->size() > kNameMax) name.reject("the name of a feature flag");
+  return view;
+}
+
+template <class Answer>
+Result<Answer> understood(const JsonReader& from, Answer answer) {
+  if (from.ok()) return answer;
+  return make_error(Errc::corruption, "the peer's answer is not understood: " + from.fault());
 }
 
 json::array ids_to_json(const std::vector<std::string>& ids) {
@@ -49,21 +49,33 @@ json::array ids_to_json(const std::vector<std::string>& ids) {
   return out;
 }
 
-/// Earlier releases send no such list. False when it is something else.
-bool take_ids(const json::object& from, const char* key, std::size_t most, std::vector<std::string>& into) {
-  const json::value* value = from.if_contains(key);
-  if (value == nullptr) return true;
-  const json::array* list = value->if_array();
-  if (list == nullptr || list->size() > most) return false;
-  for (const auto& item : *list) {
-    auto id = item.is_string() ? from_hex({item.get_string().data(), item.get_string().size()}) : std::nullopt;
-    if (!id || id->size() != kIdBytes) return false;
-    into.push_back(std::move(*id));
-  }
-  return true;
+}  // namespace
+
+std::string read_id(const JsonReader& field, bool may_be_empty) {
+  const auto id = from_hex(field.text());
+  if (!id || (id->size() != kIdBytes && !(may_be_empty && id->empty()))) field.reject("an id of 16 bytes");
+  return id.value_or("");
 }
 
-}  // namespace
+std::vector<std::string> read_ids(const JsonReader& list, std::size_t most) {
+  std::vector<std::string> ids;
+  if (list.exists())
+    for (const JsonReader& id : list.items(most)) ids.push_back(read_id(id));
+  return ids;
+}
+
+std::vector<std::string> read_names(const JsonReader& list) {
+  std::vector<std::string> names;
+  if (list.exists())
+    for (const JsonReader& name : list.items()) names.push_back(name.text());
+  return names;
+}
+
+Founding read_founding(const JsonReader& from) {
+  if (!from.exists()) return {};
+  if (!from["unheard"].exists()) from["unheard"].reject("an array");
+  return {from["at_ms"].integer(), read_names(from["unheard"])};
+}
 
 json::object to_json(const MetadataCopy& copy) {
   return {{"known", copy.known}, {"open", copy.open}, {"led", copy.led}, {"forces", copy.forces},
@@ -72,34 +84,16 @@ json::object to_json(const MetadataCopy& copy) {
 }
 
 std::optional<MetadataCopy> copy_from_json(const json::value& value) {
-  const json::object* from = value.if_object();
-  if (from == nullptr || !from->contains("term") || !from->contains("index")) return std::nullopt;
-  boost::system::error_code no_term, no_index;
-  const raft::LogEnd end{from->at("term").to_number<std::uint64_t>(no_term),
-                         from->at("index").to_number<std::uint64_t>(no_index)};
-  auto config = raft::decode_config(from_hex(text_of(*from, "config")).value_or(""));
-  if (no_term || no_index || !config) return std::nullopt;
-  return MetadataCopy{flag_of(*from, "known"), flag_of(*from, "open"), flag_of(*from, "led"), flag_of(*from, "forces"),
-                      flag_of(*from, "claims"), end, std::move(*config)};
+  const JsonReader from(value);
+  const raft::LogEnd end{from["term"].number(), from["index"].number()};
+  auto config = raft::decode_config(from_hex(text_in(from, "config")).value_or(""));
+  if (!from.ok() || !config) return std::nullopt;
+  return MetadataCopy{flag_in(from, "known"), flag_in(from, "open"), flag_in(from, "led"), flag_in(from, "forces"),
+                      flag_in(from, "claims"), end, std::move(*config)};
 }
 
 json::object to_json(const Founding& founding) {
   return {{"at_ms", founding.at_ms}, {"unheard", json::array(founding.unheard.begin(), founding.unheard.end())}};
-}
-
-std::optional<Founding> founding_in(const json::object& from) {
-  if (!from.contains("founding")) return Founding{};
-  const json::object* fields = from.at("founding").if_object();
-  if (fields == nullptr || !fields->contains("at_ms") || !fields->contains("unheard")) return std::nullopt;
-  boost::system::error_code no_number;
-  Founding founding{fields->at("at_ms").to_number<Millis>(no_number)};
-  const json::array* unheard = fields->at("unheard").if_array();
-  if (no_number || unheard == nullptr) return std::nullopt;
-  for (const auto& name : *unheard) {
-    if (!name.is_string()) return std::nullopt;
-    founding.unheard.emplace_back(name.get_string());
-  }
-  return founding;
 }
 
 json::array members_to_json(const std::vector<metadata::MemberDef>& members) {
@@ -111,18 +105,8 @@ json::array members_to_json(const std::vector<metadata::MemberDef>& members) {
 }
 
 Result<std::vector<metadata::MemberDef>> members_from_json(const json::value& value) {
-  const json::array* list = value.if_array();
-  if (list == nullptr || list->size() > kMembersMax) return strange("members");
-  std::vector<metadata::MemberDef> out;
-  for (const auto& item : *list) {
-    const json::object* from = item.if_object();
-    if (from == nullptr) return strange("a member");
-    auto id = id_of(*from, "node_id", false);
-    auto name = name_of(*from, "name");
-    if (!id || !name) return strange("a member");
-    out.push_back({member_number(*id), *id, *name, flag_of(*from, "ram"), flag_of(*from, "witness")});
-  }
-  return out;
+  const JsonReader list(value);
+  return understood(list, read_members(list));
 }
 
 json::object to_json(const NodeView& view) {
@@ -146,55 +130,29 @@ json::object to_json(const FlagView& view) {
 }
 
 Result<FlagView> flag_view_from_json(const std::string& node, const json::value& value) {
-  const json::object* from = value.if_object();
-  if (from == nullptr) return strange("feature flags");
-  FlagView view{node, text_of(*from, "version"), {}, {}, {}};
-  for (const auto& [key, into] : {std::pair{"known", &view.known}, {"required", &view.required}, {"enabled", &view.enabled}}) {
-    const json::value* names = from->if_contains(key);
-    const json::array* list = names == nullptr ? nullptr : names->if_array();
-    if (list == nullptr || list->size() > kFlagsMax) return strange("feature flags");
-    for (const auto& name : *list) {
-      if (!name.is_string() || name.get_string().size() > kNameMax) return strange("feature flags");
-      into->emplace(name.get_string());
-    }
-  }
-  return view;
+  const JsonReader from(value);
+  return understood(from, read_flag_view(node, from));
 }
 
 Result<NodeView> view_from_json(const json::value& value) {
-  const json::object* from = value.if_object();
-  if (from == nullptr) return strange("no object");
+  const JsonReader from(value);
   NodeView view;
-  auto name = name_of(*from, "name");
-  auto node_id = id_of(*from, "node_id", false);
-  auto cluster_id = id_of(*from, "cluster_id", true);
-  if (!name || !node_id || !cluster_id) return strange("identity");
-  view.name = *name;
-  view.node_id = *node_id;
-  view.cluster_id = *cluster_id;
-  view.cluster_name = text_of(*from, "cluster_name");
-  view.version = text_of(*from, "version");
-  view.ram = flag_of(*from, "ram");
-  view.app_running = flag_of(*from, "app_running");
-  view.led = from->if_contains("led") == nullptr || flag_of(*from, "led");
-  view.joining = flag_of(*from, "joining");
-  if (!take_ids(*from, "formerly", kFormerlyMost, view.formerly)) return strange("former ids");
-  if (!take_ids(*from, "left_behind", kLeftBehindMost, view.left_behind)) return strange("removed nodes");
-  auto founding = founding_in(*from);
-  if (!founding) return strange("founding");
-  view.founding = std::move(*founding);
-  if (const json::value* copy = from->if_contains("metadata")) view.copy = copy_from_json(*copy);
-  const json::value* members = from->if_contains("members");
-  if (members == nullptr) return strange("members");
-  auto list = members_from_json(*members);
-  if (!list) return list.error();
-  view.members = std::move(*list);
-  const json::value* flags = from->if_contains("flags");
-  if (flags == nullptr) return strange("feature flags");
-  auto known = flag_view_from_json(view.name, *flags);
-  if (!known) return known.error();
-  view.flags = std::move(*known);
-  return view;
+  view.name = read_node_name(from["name"]);
+  view.node_id = read_id(from["node_id"]);
+  if (!text_in(from, "cluster_id").empty()) view.cluster_id = read_id(from["cluster_id"]);
+  view.cluster_name = text_in(from, "cluster_name");
+  view.version = text_in(from, "version");
+  view.ram = flag_in(from, "ram");
+  view.app_running = flag_in(from, "app_running");
+  view.led = flag_in(from, "led", !from["led"].exists());
+  view.joining = flag_in(from, "joining");
+  view.formerly = read_ids(from["formerly"], kFormerlyMost);
+  view.left_behind = read_ids(from["left_behind"], kLeftBehindMost);
+  view.founding = read_founding(from["founding"]);
+  view.copy = copy_from_json(value_in(from, "metadata"));
+  view.members = read_members(from["members"]);
+  view.flags = read_flag_view(view.name, from["flags"]);
+  return understood(from, std::move(view));
 }
 
 json::object to_json(const Admission& admission) {
@@ -204,19 +162,9 @@ json::object to_json(const Admission& admission) {
 }
 
 Result<Admission> admission_from_json(const json::value& value) {
-  const json::object* from = value.if_object();
-  if (from == nullptr) return strange("no object");
-  auto id = id_of(*from, "cluster_id", false);
-  const json::value* members = from->if_contains("members");
-  if (!id || members == nullptr) return strange("cluster");
-  auto list = members_from_json(*members);
-  if (!list) return list.error();
-  Admission admission{*id, text_of(*from, "cluster_name"), std::move(*list)};
-  if (!take_ids(*from, "formerly", kFormerlyMost, admission.formerly)) return strange("former ids");
-  auto founding = founding_in(*from);
-  if (!founding) return strange("founding");
-  admission.founding = std::move(*founding);
-  return admission;
+  const JsonReader from(value);
+  return understood(from, Admission{read_id(from["cluster_id"]), text_in(from, "cluster_name"), read_members(from["members"]),
+                                    read_ids(from["formerly"], kFormerlyMost), read_founding(from["founding"])});
 }
 
 json::object to_json(const JoinRequest& request) {
@@ -226,24 +174,18 @@ json::object to_json(const JoinRequest& request) {
 }
 
 Result<JoinRequest> join_request_from_json(const json::object& args) {
+  const json::value value = args;
+  const JsonReader from(value);
   JoinRequest out;
-  auto name = name_of(args, "name");
-  if (!name) return name.error();
-  auto id = id_of(args, "node_id", false);
-  if (!id) return id.error();
-  auto replaces = id_of(args, "replaces", true);
-  if (!replaces) return replaces.error();
-  out.name = *name;
-  out.node_id = *id;
-  out.replaces = *replaces;
-  out.ram = flag_of(args, "ram");
-  out.witness = flag_of(args, "witness");
-  out.lost = flag_of(args, "lost");
-  out.takes_name = flag_of(args, "takes_name");
-  const json::value* flags = args.if_contains("flags");
-  auto known = flag_view_from_json(out.name, flags == nullptr ? json::value() : *flags);
-  if (!known) return make_error(Errc::invalid_argument, known.error().text);
-  out.flags = std::move(*known);
+  out.name = read_node_name(from["name"]);
+  out.node_id = read_id(from["node_id"]);
+  if (!text_in(from, "replaces").empty()) out.replaces = read_id(from["replaces"]);
+  out.ram = flag_in(from, "ram");
+  out.witness = flag_in(from, "witness");
+  out.lost = flag_in(from, "lost");
+  out.takes_name = flag_in(from, "takes_name");
+  out.flags = read_flag_view(out.name, from["flags"]);
+  if (!from.ok()) return make_error(Errc::invalid_argument, from.fault());
   return out;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // What nodes tell each other about their membership in control calls, as JSON.
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/membership/rules.h"
 
 #include <boost/json/fwd.hpp>
@@ -30,8 +31,13 @@ boost::json::object to_json(const Admission& admission);
 Result<Admission> admission_from_json(const boost::json::value& value);
 
 boost::json::object to_json(const Founding& founding);
-/// Reads the field `founding`, which earlier releases do not write. Returns nothing if it is malformed.
-std::optional<Founding> founding_in(const boost::json::object& from);
+
+// These read the parts that the state file and the calls have in common. Earlier releases write neither the lists nor
+// the founding, so a missing one reads as empty.
+std::string read_id(const JsonReader& field, bool may_be_empty = false);
+std::vector<std::string> read_ids(const JsonReader& list, std::size_t most = SIZE_MAX);
+std::vector<std::string> read_names(const JsonReader& list);
+Founding read_founding(const JsonReader& from);
 
 /// What a node knows and needs; `enabled` only where there is a cluster.
 boost::json::object to_json(const FlagView& view);

@@ -61,7 +61,7 @@ std::string missing_count(const CallRef& call, const json::object& row) {
 
 /// Any running copy may be elected, because a witness can have the deciding vote.
 bool expects_leader(const CallRef& call, const json::object& row) {
-  const auto since = static_cast<Millis>(number_in(row, "stale_since"));
+  const auto since = integer_in(row, "stale_since");
   return !array_in(row, "online").empty() &&
          (since == 0 || call->node.loop().wall_ms() - since < kLastingOutageMs);
 }

@@ -52,7 +52,7 @@ void Follower::fetch_definitions(Millis began, Millis took) {
                    return hooks_.failed(taken.error());
                  level_ = metadata::parse_compat_level(text_in(page->fields, "level"));
                  members_ = addresses_in(page->fields);
-                 const Millis sum = took + static_cast<Millis>(number_in(page->fields, "took_ms"));
+                 const Millis sum = took + integer_in(page->fields, "took_ms");
                  flag_in(page->fields, "more") ? fetch_definitions(began, sum)
                                                : apply_definitions(began, sum);
                });

@@ -193,7 +193,7 @@ json::object StandbyService::status() {
   status.erase("revision");
   status["fitness"] = now->driver.fitness();
   status["lag_seconds"] = nullptr;
-  if (const auto current = static_cast<Millis>(standby::number_in(progress, "current_until_ms")))
+  if (const auto current = integer_in(progress, "current_until_ms"))
     status["lag_seconds"] =
         static_cast<double>(std::max<Millis>(0, now->env.wall_ms() - current)) / 1000;
   return status;
