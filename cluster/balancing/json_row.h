@@ -22,10 +22,7 @@ class JsonRow {
   std::uint64_t number() { return has_more() ? natural_of(*take()) : 0; }
   /// A number that is small enough to be added to others.
   std::uint64_t amount() { return std::min(number(), placement::DiscSpace::kUnknown); }
-  bool flag() {
-    const boost::json::value* field = take();
-    return field != nullptr && field->is_bool() && field->get_bool();
-  }
+  bool flag() { return has_more() && *take() == true; }
   std::string text() {
     const boost::json::value* field = take();
     return field != nullptr && field->is_string() ? std::string(field->get_string()) : "";

@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/broker/broker.h"
 #include "node/broker/routing/stable_hash.h"
 
@@ -19,11 +20,6 @@ std::string cluster_mark(const std::string& cluster_id) {
   return fmt::format("{:016x}", broker::routing::stable_hash(cluster_id, 0));
 }
 
-std::string text_member(const boost::json::value& value, const char* key) {
-  const auto* member = value.is_object() ? value.get_object().if_contains(key) : nullptr;
-  return member != nullptr && member->is_string() ? std::string(member->get_string()) : "";
-}
-
 }  // namespace
 
 const std::string& LinkQueueName::get() {
@@ -34,8 +30,8 @@ const std::string& LinkQueueName::get() {
       if (!parameter.vhost.empty() || parameter.name != kLinkQueueNameParameter) continue;
       boost::system::error_code ignored;
       const boost::json::value value = boost::json::parse(parameter.value, ignored);
-      name_ = text_member(value, "name");
-      writer_ = text_member(value, "written_by");
+      name_ = text_in(value, "name");
+      writer_ = text_in(value, "written_by");
     }
   }
   return applies() ? name_ : broker_.options().cluster_name;

@@ -5,15 +5,14 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 
 namespace warren::server {
 
 namespace {
 
 std::optional<std::string> string_member(const boost::json::value& value, std::string_view key) {
-  const auto* member = value.is_object() ? value.get_object().if_contains(key) : nullptr;
-  if (member == nullptr || !member->is_string()) return std::nullopt;
-  return std::string(member->get_string());
+  return value_in(value, key).is_string() ? std::optional(text_in(value, key)) : std::nullopt;
 }
 
 }  // namespace

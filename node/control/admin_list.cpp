@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/error_cause.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/walk.h"
 #include "node/broker/attribution.h"
@@ -94,11 +95,8 @@ void close_on_others(AdminCall& call, const char* method, std::size_t closed) {
       others, method, args, call.within(call.node.settings().cluster.status_timeout_ms),
       [sink = call.sink, closed](const std::vector<transport::NodeAnswer>& answers) {
         std::uint64_t all = closed;
-        for (const auto& one : answers) {
-          const auto* count = said_in(one.answer ? &one.answer->result : nullptr, "closed");
-          boost::system::error_code ec;
-          if (count != nullptr && count->is_number()) all += count->to_number<std::uint64_t>(ec);
-        }
+        for (const auto& one : answers)
+          if (one.answer) all += number_in(one.answer->result, "closed");
         sink->done(json::object{{"closed", all}});
       });
 }

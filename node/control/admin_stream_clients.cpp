@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/control/admin_values.h"
 #include "node/control/cluster_listing.h"
@@ -22,11 +23,6 @@ namespace {
 
 using stream_protocol::StreamFacts;
 using stream_protocol::StreamHandle;
-
-std::string stream_row_text(const boost::json::object& row, std::string_view key) {
-  const auto* value = row.if_contains(key);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
-}
 
 using TakeStreamRow = std::function<void(const AdminCall&, boost::json::object&)>;
 
@@ -65,8 +61,8 @@ void list_stream_clients(AdminCall& call, const char* array, TakeStreamRow take 
 
 /// The name of a subscription's group; empty if it is no single active consumer.
 std::string stream_group_of(const boost::json::object& row) {
-  if (stream_row_text(row, "activity_status") == "up") return {};
-  return stream_row_text(row.at("properties").as_object(), "name");
+  if (text_in(row, "activity_status") == "up") return {};
+  return text_in(row.at("properties").as_object(), "name");
 }
 
 Result<void> require_group_name(const AdminCall& call) {
@@ -80,7 +76,7 @@ void list_stream_group_consumers(AdminCall& call) {
   list_stream_clients(
       call, "stream_consumers", [](const AdminCall& call, boost::json::object& row) {
         row["state"] = row["active"] == true ? "active (connected)" : "waiting (connected)";
-        if (stream_row_text(row, "stream") == call.text("stream") &&
+        if (text_in(row, "stream") == call.text("stream") &&
             stream_group_of(row) == call.text("reference"))
           call.sink->row(row);
       });
@@ -90,7 +86,7 @@ void list_stream_group_consumers(AdminCall& call) {
 class StreamGroupCounts {
  public:
   void add(const boost::json::object& row, std::string reference, std::int64_t consumers) {
-    Group& group = groups_[{stream_row_text(row, "stream"), std::move(reference)}];
+    Group& group = groups_[{text_in(row, "stream"), std::move(reference)}];
     if (const auto* index = row.if_contains("partition_index")) group.partition_index = *index;
     group.consumers += consumers;
   }
@@ -136,7 +132,7 @@ class StreamGroupMerger final : public RowMerger {
   bool add(const boost::json::object& row) override {
     const auto* consumers = row.if_contains("consumers");
     if (consumers != nullptr && consumers->is_int64())
-      counts_.add(row, stream_row_text(row, "reference"), consumers->get_int64());
+      counts_.add(row, text_in(row, "reference"), consumers->get_int64());
     return true;
   }
   bool finish() override { return counts_.send_one(call_); }

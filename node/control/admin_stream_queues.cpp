@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/super_stream.h"
 #include "node/control/admin.h"
@@ -114,9 +115,7 @@ void set_retention(AdminCall& call) {
 Result<std::vector<std::string>> partition_keys(const AdminCall& call) {
   std::vector<std::string> keys;
   for (const char* option : {"routing_keys", "binding_keys"})
-    if (const auto* list = call.args.if_contains(option); list != nullptr && list->is_array())
-      for (const json::value& key : list->get_array())
-        if (key.is_string()) keys.emplace_back(key.get_string());
+    for (std::string& key : texts_in(call.args, option)) keys.push_back(std::move(key));
   const std::int64_t count = call.number("partitions", keys.empty() ? 3 : 0);
   if (!keys.empty() && count != 0)
     return make_error(Errc::invalid_argument, "Specify --partitions or --routing-keys, not both.");

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/plumbing/durable_file.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/queues/logs/content_comparison.h"
 #include "node/queues/logs/copy_audit.h"
@@ -33,12 +34,6 @@ namespace {
 
 constexpr int kLoggedPerPass = 10;
 constexpr Millis kComparisonPause = 100, kComparisonAnswer = 2'000;
-
-std::uint64_t unsigned_in(const json::value& value) {
-  boost::system::error_code wrong;
-  const auto number = value.to_number<std::uint64_t>(wrong);
-  return wrong ? 0 : number;
-}
 
 /// Null without a sound copy here. Requires: `uid` is that of a queue.
 queue_logs::CopyMachine* copy_machine_of(App& app, metadata::QueueUid uid) {
@@ -75,7 +70,7 @@ Result<std::vector<queue_logs::ExtraMessage>> read_extra_messages(App& app, meta
   if (copy == nullptr || held == nullptr || !held->is_array())
     return make_error(Errc::unavailable, "the copy cannot be compared with that of the leader");
   std::vector<std::uint64_t> positions;
-  for (const json::value& number : held->get_array()) positions.push_back(unsigned_in(number));
+  for (const json::value& number : held->get_array()) positions.push_back(natural_of(number));
   queue_logs::keep_positions_below(positions, equal_to);
   return queue_logs::extra_messages(
       *copy, positions, [&](raft::Index index) { return app.group()->replica().entry(uid, index); },
@@ -114,11 +109,11 @@ json::object answer_set_copy_aside(App& app, const json::object& request) {
   const json::value* queue = request.if_contains("queue");
   const json::value* member = request.if_contains("member");
   const auto* def =
-      queue == nullptr ? nullptr : app.broker().catalogue().find_queue(unsigned_in(*queue));
+      queue == nullptr ? nullptr : app.broker().catalogue().find_queue(natural_of(*queue));
   const bool aside =
-      def != nullptr && member != nullptr && def->has_copy(unsigned_in(*member)) &&
+      def != nullptr && member != nullptr && def->has_copy(natural_of(*member)) &&
       copy_machine_of(app, def->uid) != nullptr &&
-      app.queue_groups().members().set_aside(def->uid, raft::NodeId(unsigned_in(*member)));
+      app.queue_groups().members().set_aside(def->uid, raft::NodeId(natural_of(*member)));
   json::object answer;
   answer["aside"] = aside;
   if (!aside) return answer;

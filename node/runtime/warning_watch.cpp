@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/lifecycle/peer_status.h"
 #include "cluster/transport/calls/call_args.h"
 #include "cluster/transport/sockets/tls_files.h"
@@ -102,15 +103,13 @@ struct MemberReport {
   void read(const std::string& member, const json::value& answer) {
     settings.clear();
     warnings.clear();
-    if (const json::value* all = said_in(&answer, "settings"); all != nullptr && all->is_object())
-      for (const auto& one : all->get_object())
-        if (one.value().is_string())
-          settings[std::string(one.key())] = std::string(one.value().get_string());
-    if (const json::value* all = said_in(&answer, "warnings"); all != nullptr && all->is_array())
-      for (const json::value& one : all->get_array())
-        if (const json::object* row = one.if_object())
-          warnings.insert(NodeWarning{transport::text_arg(*row, "kind", ""), member,
-                                      transport::text_arg(*row, "text", "")});
+    for (const auto& one : object_in(answer, "settings"))
+      if (one.value().is_string())
+        settings[std::string(one.key())] = std::string(one.value().get_string());
+    for (const json::value& one : array_in(answer, "warnings"))
+      if (const json::object* row = one.if_object())
+        warnings.insert(NodeWarning{transport::text_arg(*row, "kind", ""), member,
+                                    transport::text_arg(*row, "text", "")});
   }
 };
 

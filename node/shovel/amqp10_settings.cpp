@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 #include "node/wire/amqp10/types/writer.h"
 
@@ -71,11 +72,6 @@ std::string encode_section_property(Type type, const boost::json::value& value) 
   return out;
 }
 
-const boost::json::object* object_of_key(const boost::json::object& all, const char* key) {
-  const auto* value = all.if_contains(key);
-  return value == nullptr ? nullptr : value->if_object();
-}
-
 }  // namespace
 
 Result<SectionChanges> read_section_changes(const boost::json::object& definition) {
@@ -83,7 +79,7 @@ Result<SectionChanges> read_section_changes(const boost::json::object& definitio
     return make_error(Errc::invalid_argument, fmt::format("{}: '{}' {}", key, name, what));
   };
   SectionChanges out;
-  if (const auto* given = object_of_key(definition, "dest-properties"))
+  if (const auto* given = value_in(definition, "dest-properties").if_object())
     for (const auto& entry : *given) {
       const std::string_view name(entry.key());
       const auto* field = std::find_if(kSectionProperties.begin(), kSectionProperties.end(),
@@ -101,7 +97,7 @@ Result<SectionChanges> read_section_changes(const boost::json::object& definitio
   for (const auto& [key, entries] :
        {std::pair{"dest-application-properties", &out.application_properties},
         std::pair{"dest-message-annotations", &out.message_annotations}}) {
-    const auto* given = object_of_key(definition, key);
+    const auto* given = value_in(definition, key).if_object();
     if (given == nullptr) continue;
     for (const auto& entry : *given) {
       const std::string name(entry.key());

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/shovel/definition.h"
 #include "node/shovel/value_checks.h"
 
@@ -89,8 +90,7 @@ constexpr std::array kProperties{
     Term{"cluster_id", checks::name}};
 
 bool speaks_amqp10(const json::object& all, std::string_view end) {
-  const auto* protocol = all.if_contains(fmt::format("{}-protocol", end));
-  return protocol != nullptr && *protocol == "amqp10";
+  return value_in(all, fmt::format("{}-protocol", end)) == "amqp10";
 }
 
 /// Refuses the keys that the protocol of their end does not have.

@@ -14,10 +14,7 @@ namespace json = boost::json;
 
 namespace {
 
-bool has_sample(const json::object& point) {
-  const auto* sample = point.if_contains("sample");
-  return sample != nullptr && sample->is_number();
-}
+bool has_sample(const json::object& point) { return value_in(point, "sample").is_number(); }
 
 /// Adds up samples with the same time. A sample that only one side has is a gap in the other.
 json::array sum_samples(const json::array& a, const json::array& b) {

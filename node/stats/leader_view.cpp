@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 
 namespace warren::server {
@@ -47,18 +48,16 @@ LeaderView read_leader_view(const json::object& answer) {
   const auto* field = answer.if_contains("leaders");
   if (field == nullptr || !field->is_object()) return view;
   const json::object& sent = field->get_object();
-  if (const auto* uids = sent.if_contains("leaderless"); uids != nullptr && uids->is_array())
-    for (const json::value& value : uids->get_array()) {
-      if (view.leaderless.size() == LeaderView::kListedMax) break;
-      boost::system::error_code invalid;
-      const auto uid = value.to_number<metadata::QueueUid>(invalid);
-      if (!invalid) view.leaderless.push_back(uid);
-    }
+  for (const json::value& value : array_in(sent, "leaderless")) {
+    if (view.leaderless.size() == LeaderView::kListedMax) break;
+    boost::system::error_code invalid;
+    const auto uid = value.to_number<metadata::QueueUid>(invalid);
+    if (!invalid) view.leaderless.push_back(uid);
+  }
   view.leaderless_count = static_cast<std::uint64_t>(
       std::max<std::int64_t>(0, transport::number_arg(sent, "leaderless_count", 0)));
-  if (const auto* ages = sent.if_contains("change_ages"); ages != nullptr && ages->is_object())
-    for (const auto& [vhost, age] : ages->get_object())
-      if (age.is_int64()) view.change_ages[std::string(vhost)] = age.get_int64();
+  for (const auto& [vhost, age] : object_in(sent, "change_ages"))
+    if (age.is_int64()) view.change_ages[std::string(vhost)] = age.get_int64();
   if (const Millis age = transport::number_arg(sent, "unlisted_change_age", -1); age >= 0)
     view.unlisted_change_age = age;
   return view;

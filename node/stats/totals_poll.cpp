@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/metadata_group.h"
 #include "node/stats/sampler.h"
@@ -24,9 +25,7 @@ constexpr Millis kPollSettleMs = 200;
 TotalValues reported_values(const json::object& row) {
   constexpr std::int64_t kMost = 1LL << 56;  // sums must not overflow
   TotalValues out{};
-  const auto* values = row.if_contains("values");
-  if (values == nullptr || !values->is_array()) return out;
-  const json::array& list = values->get_array();
+  const json::array& list = array_in(row, "values");
   for (std::size_t i = 0; i < std::min(out.size(), list.size()); ++i)
     if (list[i].is_int64()) out[i] = std::clamp<std::int64_t>(list[i].get_int64(), 0, kMost);
   return out;

@@ -6,6 +6,8 @@
 #include <array>
 #include <boost/json.hpp>
 
+#include "base/plumbing/json_reader.h"
+
 namespace warren::transport {
 namespace {
 
@@ -93,17 +95,13 @@ boost::json::object cookie_answer(const CookieState& state, const std::string& m
 }
 
 Result<CookieState> read_cookie_answer(const boost::json::value& answer) {
-  const auto text = [&answer](const char* key) {
-    const auto* found = answer.is_object() ? answer.get_object().if_contains(key) : nullptr;
-    return found != nullptr && found->is_string() ? std::string(found->get_string()) : "";
-  };
   CookieState state;
-  if (text("phase") == "staged") state.phase = CookiePhase::staged;
-  if (text("phase") == "committed") state.phase = CookiePhase::committed;
-  state.used = text("used");
-  state.also_accepted = text("also_accepted");
-  state.used_after_restart = text("used_after_restart");
-  state.also_after_restart = text("also_after_restart");
+  if (text_in(answer, "phase") == "staged") state.phase = CookiePhase::staged;
+  if (text_in(answer, "phase") == "committed") state.phase = CookiePhase::committed;
+  state.used = text_in(answer, "used");
+  state.also_accepted = text_in(answer, "also_accepted");
+  state.used_after_restart = text_in(answer, "used_after_restart");
+  state.also_after_restart = text_in(answer, "also_after_restart");
   if (state.used.empty()) return make_error(Errc::corruption, "its answer names no cookie");
   return state;
 }

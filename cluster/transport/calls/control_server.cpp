@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/net/address_book.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "cluster/transport/auth/call_seal.h"
 #include "cluster/transport/calls/call_stream.h"
@@ -224,10 +225,8 @@ class ControlService final : public control::v1::Control::CallbackService {
   /// Answered here, so that it works whatever the node itself is doing.
   void examine(const boost::json::object& args, std::shared_ptr<CallSink> sink) const {
     DoctorOptions options = doctor_options();
-    if (const auto* node = args.if_contains("node"); node != nullptr && node->is_string())
-      options.other = std::string(node->get_string());
-    if (const auto* both = args.if_contains("reverse"); both != nullptr && both->is_bool())
-      options.reverse = both->get_bool();
+    options.other = text_in(args, "node");
+  options.reverse = flag_in(args, "reverse", options.reverse);
     if (options.other.size() > kNameMaxBytes)
       return sink->fail(Errc::invalid_argument, "the node's name is too long");
     if (!options.other.empty() && options.other.find('@') == std::string::npos)

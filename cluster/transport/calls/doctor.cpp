@@ -10,6 +10,7 @@
 
 #include "base/error_cause.h"
 #include "base/net/address_book.h"
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "cluster/transport/calls/async_call.h"
 #include "cluster/transport/calls/dial.h"
@@ -262,21 +263,13 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
                       outcome.answer.error().text));
       return finish();
     }
-    const json::object* report = outcome.answer->result.if_object();
-    const json::value* checks = report == nullptr ? nullptr : report->if_contains("checks");
     bool bad = false;
-    if (checks != nullptr && checks->is_array()) {
-      for (const json::value& each : checks->get_array()) {
-        const auto text = [&](const char* key) {
-          const json::value* at = each.is_object() ? each.get_object().if_contains(key) : nullptr;
-          return at != nullptr && at->is_string() ? std::string(at->get_string()) : std::string();
-        };
-        const std::string status = text("status");
-        if (status != kFailed && status != kWarning) continue;
-        bad = true;
-        say("reverse", status == kFailed ? kFailed : kWarning,
-            fmt::format("from {}: {}: {}", options_.other, text("check"), text("text")));
-      }
+    for (const json::value& each : array_in(outcome.answer->result, "checks")) {
+      const std::string status = text_in(each, "status");
+      if (status != kFailed && status != kWarning) continue;
+      bad = true;
+      say("reverse", status == kFailed ? kFailed : kWarning,
+          fmt::format("from {}: {}: {}", options_.other, text_in(each, "check"), text_in(each, "text")));
     }
     if (!bad) {
       say("reverse", kOk,

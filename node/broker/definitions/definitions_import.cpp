@@ -3,6 +3,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/lenient_json.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/equivalence.h"
 #include "cluster/metadata/group_arguments.h"
@@ -210,9 +211,7 @@ class Importer {
 
   /// Exports of servers before 3.6 do not say how they hash.
   std::string implied_hashing() const {
-    const json::value* version = document_.if_contains("rabbit_version");
-    const std::string text =
-        version != nullptr && version->is_string() ? to_text(version->get_string()) : "";
+    const std::string text = text_in(document_, "rabbit_version");
     const bool is_old = text.starts_with("2.") || (text.starts_with("3.") && text.size() > 3 &&
                                                    text[3] == '.' && text[2] < '6');
     return is_old ? "rabbit_password_hashing_md5" : options_.password_hashing;

@@ -1,5 +1,6 @@
 #include "node/broker/definitions/federation_checks.h"
 
+#include "base/plumbing/json_reader.h"
 #include "node/access/patterns.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/federation/upstream.h"
@@ -20,10 +21,10 @@ std::vector<std::string> federation_faults(const metadata::ParameterDef& paramet
 
 Result<void> check_upstream_pattern(const metadata::PolicyDef& policy) {
   const auto definition = parse_json(policy.definition);
-  if (!definition || !definition->is_object()) return {};
-  const auto* pattern = definition->get_object().if_contains("federation-upstream-pattern");
-  if (pattern == nullptr || !pattern->is_string()) return {};
-  const auto checked = access::check_pattern(to_text(pattern->get_string()));
+  if (!definition) return {};
+  const std::string pattern = text_in(*definition, "federation-upstream-pattern");
+  if (pattern.empty()) return {};
+  const auto checked = access::check_pattern(pattern);
   if (checked) return {};
   return make_error(
       Errc::invalid_argument,

@@ -6,15 +6,12 @@
 #include <charconv>
 #include <string_view>
 
+#include "base/plumbing/json_reader.h"
+
 namespace warren::broker {
 namespace {
 
 using metadata::CompatLevel;
-
-std::string_view header_text(const boost::json::object& document, std::string_view key) {
-  const boost::json::value* value = document.if_contains(key);
-  return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : "";
-}
 
 /// A new cluster has users and one virtual host with the predeclared exchanges.
 bool is_unused_cluster(const metadata::Catalogue& catalogue) {
@@ -28,10 +25,8 @@ bool is_unused_cluster(const metadata::Catalogue& catalogue) {
 
 /// Only the export of one virtual host has a version, and objects without a virtual host.
 bool is_export_of_vhost(const boost::json::object& document, std::string_view section) {
-  const boost::json::value* objects = document.if_contains(section);
-  if (!document.contains("rabbit_version") || objects == nullptr || !objects->is_array())
-    return false;
-  const boost::json::value* first = objects->get_array().if_contains(0);
+  if (!document.contains("rabbit_version")) return false;
+  const boost::json::value* first = array_in(document, section).if_contains(0);
   return first != nullptr && first->is_object() && !first->get_object().contains("vhost");
 }
 
@@ -45,7 +40,7 @@ const char* difference(CompatLevel source, CompatLevel own) {
 
 std::optional<CompatLevel> level_of_document(const boost::json::object& document) {
   for (const char* key : {"rabbitmq_version", "rabbit_version"}) {
-    const std::string_view version = header_text(document, key);
+    const std::string_view version = text_view_in(document, key);
     unsigned major = 0;
     const char* const end = version.data() + version.size();
     const auto [behind, error] = std::from_chars(version.data(), end, major);
@@ -71,7 +66,7 @@ ImportedLevel imported_level(const boost::json::object& document,
                         name)};
   // An export of a cluster at level 3.10 names the level only of the queues that have another one.
   const bool keeps_own =
-      source == CompatLevel::v3_10 && header_text(document, "product_name") == "Warren";
+      source == CompatLevel::v3_10 && text_view_in(document, "product_name") == "Warren";
   return {std::nullopt, keeps_own ? source : cluster.level,
           fmt::format("the definitions have the compatibility level {0}, and this cluster has the "
                       "level {1}. New queues follow level {1} unless the definitions record their "
@@ -81,8 +76,8 @@ ImportedLevel imported_level(const boost::json::object& document,
 }
 
 bool predates_message_groups(const boost::json::object& document) {
-  if (header_text(document, "product_name") == "Warren") {
-    const std::string_view version = header_text(document, "product_version");
+  if (text_view_in(document, "product_name") == "Warren") {
+    const std::string_view version = text_view_in(document, "product_version");
     constexpr std::string_view kEarlier[] = {"0.1.", "0.2.", "0.3.", "0.4.", "0.5."};
     return std::ranges::count(kEarlier, version.substr(0, 4)) != 0;
   }
@@ -90,9 +85,9 @@ bool predates_message_groups(const boost::json::object& document) {
 }
 
 bool may_be_own_export(const boost::json::object& document, std::string_view section) {
-  if (document.contains("product_name")) return header_text(document, "product_name") == "Warren";
+  if (document.contains("product_name")) return text_view_in(document, "product_name") == "Warren";
   const auto level = level_of_document(document);
-  return level && header_text(document, "rabbit_version") == rabbitmq_version(*level) &&
+  return level && text_view_in(document, "rabbit_version") == rabbitmq_version(*level) &&
          is_export_of_vhost(document, section);
 }
 

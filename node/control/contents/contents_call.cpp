@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/cluster_access/cluster_access.h"
 #include "node/control/await_leaders.h"
@@ -23,8 +24,7 @@ namespace {
 constexpr Millis kContentsForwardMs = 60'000;  // a slice may hold a message of 512 MiB
 
 std::string_view raw_bytes_of(const json::object& object) {
-  const json::value* raw = object.if_contains(kRawBytesKey);
-  return raw != nullptr && raw->is_string() ? std::string_view(raw->get_string()) : "";
+  return text_view_in(object, kRawBytesKey);
 }
 
 }  // namespace
@@ -266,8 +266,7 @@ void ContentsCall::forward(const std::string& node, const std::vector<std::size_
 void ContentsCall::take_answer(const std::vector<std::size_t>& numbers,
                                const Result<transport::CallAnswer>& answer) {
   const json::object* result = answer ? answer->result.if_object() : nullptr;
-  const json::value* queues = result != nullptr ? result->if_contains("queues") : nullptr;
-  const json::array* results = queues != nullptr ? queues->if_array() : nullptr;
+  const json::array* results = value_in(result, "queues").if_array();
   std::string_view raw = result != nullptr ? raw_bytes_of(*result) : "";
   // Whatever kept the whole call from the leader, it says nothing about a queue.
   const Error failure = make_error(Errc::unavailable,

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/encoding.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/routing/holding.h"
@@ -105,12 +106,6 @@ class DelayedRequest : public std::enable_shared_from_this<DelayedRequest> {
     if (from_ == before) return retry("its leader is waiting for the disc");
     progressed_at_ = now();
     ask_leader();
-  }
-
-  static const json::array& array_in(const json::object& batch, std::string_view key) {
-    static const json::array none;
-    const json::value* value = batch.if_contains(key);
-    return value != nullptr && value->is_array() ? value->get_array() : none;
   }
 
   void on_error(const Error& error) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/crc32c.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/replica/copy_salvage.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
@@ -27,10 +28,6 @@ namespace json = boost::json;
 using replica::CopyRemains;
 using OnSalvageStep = std::function<void(Result<json::object>)>;
 
-std::uint64_t salvage_number(const json::object& fields, std::string_view key) {
-  return static_cast<std::uint64_t>(transport::number_arg(fields, key, 0));
-}
-
 json::object encode_remains(const CopyRemains& copy) {
   return {{"term", copy.end.term},
           {"index", copy.end.index},
@@ -42,8 +39,8 @@ json::object encode_remains(const CopyRemains& copy) {
 }
 
 CopyRemains decode_remains(const json::object& fields) {
-  CopyRemains copy{{salvage_number(fields, "term"), salvage_number(fields, "index")},
-                   salvage_number(fields, "promised"),
+  CopyRemains copy{{number_in(fields, "term"), number_in(fields, "index")},
+                   number_in(fields, "promised"),
                    {},
                    transport::flag_arg(fields, "has_checkpoint"),
                    transport::flag_arg(fields, "is_closed"),
@@ -65,7 +62,7 @@ void await_reopening(const AdminCall& call, metadata::QueueUid uid, const OnSalv
 
 /// A dry run only reports the copy. The other steps carry the report to which the operator agreed.
 void run_salvage_step(const AdminCall& call, const json::object& step, const OnSalvageStep& done) {
-  const auto* def = call.broker().catalogue().find_queue(salvage_number(step, "uid"));
+  const auto* def = call.broker().catalogue().find_queue(number_in(step, "uid"));
   if (def == nullptr) return done(make_error(Errc::not_found, "the queue has been deleted"));
   DataRepair& repair = call.app->group()->repair();
   replica::CopySalvage salvage(repair.copies());
@@ -80,9 +77,9 @@ void run_salvage_step(const AdminCall& call, const json::object& step, const OnS
     return repair.queues().salvage(*def, decode_remains(step), [done](const Result<void>& result) {
       result ? done(json::object{}) : done(result.error());
     });
-  const auto given_up = salvage.give_up(
-      def->uid, decode_remains(step),
-      {salvage_number(step, "survivor_term"), salvage_number(step, "survivor_index")});
+  const auto given_up =
+      salvage.give_up(def->uid, decode_remains(step),
+                      {number_in(step, "survivor_term"), number_in(step, "survivor_index")});
   given_up ? await_reopening(call, def->uid, done) : done(given_up.error());
 }
 

@@ -7,6 +7,7 @@
 #include <array>
 #include <string_view>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/stats/queue_reasons.h"
 
@@ -21,18 +22,6 @@ constexpr auto kWarningLevel = Finding::Level::warning, kOutageLevel = Finding::
 /// More objects of one kind than this share a finding, so that they do not hide the other kinds.
 constexpr std::size_t kNamedInVerdict = 3;
 
-const json::array& array_in_answer(const json::object& answer, std::string_view key) {
-  static const json::array kNone;
-  const json::value* value = answer.if_contains(key);
-  return value != nullptr && value->is_array() ? value->get_array() : kNone;
-}
-
-const json::object& object_in_answer(const json::object& answer, std::string_view key) {
-  static const json::object kNone;
-  const json::value* value = answer.if_contains(key);
-  return value != nullptr && value->is_object() ? value->get_object() : kNone;
-}
-
 std::vector<std::string> names_in_array(const json::array& names) {
   std::vector<std::string> out;
   for (const json::value& name : names)
@@ -45,7 +34,7 @@ std::string object_title(std::string_view name, std::string_view vhost) {
 }
 
 void judge_absence(const json::object& status, bool shows_details, Verdict& verdict) {
-  const json::object& can_lose = object_in_answer(status, "can_lose");
+  const json::object& can_lose = object_in(status, "can_lose");
   const std::vector<std::string> absent = absent_members(status);
   const std::string names = fmt::format("{}", fmt::join(absent, ", "));
   const std::string tolerance = text_arg(can_lose, "summary");
@@ -118,7 +107,7 @@ constexpr auto kProblemWords = std::to_array<ProblemWords>({
 });
 
 void judge_problem_kind(const json::object& row, const ProblemWords& words, Verdict& verdict) {
-  const json::array& examples = array_in_answer(row, "examples");
+  const json::array& examples = array_in(row, "examples");
   const auto count = static_cast<std::size_t>(number_arg(row, "count", 0));
   const std::string kind = text_arg(row, "kind"), about(words.about);
   const bool shares_finding = count > kNamedInVerdict && !words.several.empty();
@@ -163,16 +152,16 @@ std::string standby_trouble(const json::object& site) {
 }  // namespace
 
 std::vector<std::string> absent_members(const json::object& status) {
-  const auto running = names_in_array(array_in_answer(status, "running_nodes"));
+  const auto running = texts_in(status, "running_nodes");
   std::vector<std::string> absent;
   for (const char* key : {"disk_nodes", "ram_nodes", "witness_nodes"})
-    for (std::string& name : names_in_array(array_in_answer(status, key)))
+    for (std::string& name : texts_in(status, key))
       if (std::ranges::count(running, name) == 0) absent.push_back(std::move(name));
   return absent;
 }
 
 void judge_members(const json::object& status, bool shows_details, Verdict& verdict) {
-  const json::object& can_lose = object_in_answer(status, "can_lose");
+  const json::object& can_lose = object_in(status, "can_lose");
   verdict.set_fault_tolerance(
       std::min(number_arg(can_lose, "metadata", 0), number_arg(can_lose, "queues", 0)),
       text_arg(can_lose, "summary"));
@@ -181,27 +170,27 @@ void judge_members(const json::object& status, bool shows_details, Verdict& verd
     verdict.add(
         {kWarningLevel, kind, "node", fmt::format("{} {}", node, text), "", std::string(node)});
   };
-  for (const json::value& alarm : array_in_answer(status, "alarms")) {
+  for (const json::value& alarm : array_in(status, "alarms")) {
     const bool is_memory = text_arg(alarm.as_object(), "resource") == "memory";
     add("alarm", text_arg(alarm.as_object(), "node"),
         is_memory ? "is short of memory: its alarm makes publishers wait"
                   : "is short of disc space: its alarm makes publishers wait");
   }
-  for (const auto& [node, others] : object_in_answer(status, "partitions"))
+  for (const auto& [node, others] : object_in(status, "partitions"))
     add("partition", node,
         fmt::format("does not reach {}", fmt::join(names_in_array(others.as_array()), ", ")));
-  for (const auto& [node, state] : object_in_answer(status, "maintenance_status"))
+  for (const auto& [node, state] : object_in(status, "maintenance_status"))
     if (state == "marked for maintenance")
       add("maintenance", node, "is in maintenance: it takes no clients");
   if (shows_details) return;
-  for (const json::value& one : array_in_answer(status, "impaired"))
+  for (const json::value& one : array_in(status, "impaired"))
     add("node_impaired", text_arg(one.as_object(), "node"), "or one of its links is impaired");
 }
 
 void judge_unavailable(const UnavailableQueues& queues, const json::object& status,
                        Verdict& verdict) {
   if (queues.count == 0) return;
-  const json::object& recovery = object_in_answer(status, "recovery");
+  const json::object& recovery = object_in(status, "recovery");
   // Queues without copies are also unavailable while their node is down, and no election helps.
   const auto electing =
       static_cast<std::uint64_t>(number_arg(recovery, "queues_without_leader", 0));
@@ -225,7 +214,7 @@ void judge_problems(const json::array& problems, Verdict& verdict) {
   for (const json::value& row : problems) {
     const std::string kind = kind_of(row);
     if (kind == "not_examined") {
-      for (const json::value& example : array_in_answer(row.as_object(), "examples"))
+      for (const json::value& example : array_in(row.as_object(), "examples"))
         verdict.add_gap(text_arg(example.as_object(), "reason"));
     } else if (std::ranges::count(kProblemWords, kind, &ProblemWords::kind) == 0) {
       // A member of a later release may know further kinds.
@@ -254,7 +243,7 @@ void judge_standby(const json::object& site, bool shows_details, Verdict& verdic
     return;
   }
   bool is_any_connected = false;
-  for (const json::value& value : array_in_answer(site, "standbys")) {
+  for (const json::value& value : array_in(site, "standbys")) {
     const json::object& standby = value.as_object();
     if (!flag_arg(standby, "connected")) continue;
     is_any_connected = true;
@@ -272,7 +261,7 @@ void judge_migration(const json::object& migration, Verdict& verdict) {
   };
   if (!error.empty()) return add("The migration is interrupted: " + error);
   std::vector<const json::object*> failed;
-  for (const json::value& queue : array_in_answer(migration, "queues"))
+  for (const json::value& queue : array_in(migration, "queues"))
     if (!text_arg(queue.as_object(), "error").empty()) failed.push_back(&queue.as_object());
   if (failed.empty()) return;
   add(fmt::format("The migration cannot move {}{}: {}", text_arg(*failed.front(), "name"),

@@ -8,6 +8,7 @@
 #include <ostream>
 #include <sstream>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "node/ctl/backup/cluster_link.h"
@@ -168,8 +169,7 @@ Result<json::value> await_migration(Context& context, const Invocation& invocati
     const std::int64_t left = number_at(*status, "left");
     const bool is_held = !items_at(*status, "obstacles").empty();
     if (!is_held || left < least_left) advanced_at = progress.elapsed_ms();
-    const json::value* checked = find_at(*status, "checked");
-    if (is_held && ((checked != nullptr && *checked == true) || !text_at(*status, "error").empty()))
+    if (is_held && (flag_in(*status, "checked") || !text_at(*status, "error").empty()))
       least_left = std::min(least_left, left);
     const Millis limit = timeout_of(invocation);
     if ((limit != 0 && progress.elapsed_ms() > limit) ||

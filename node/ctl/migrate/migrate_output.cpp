@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/ctl/backup/progress.h"
 #include "node/ctl/output/format.h"
@@ -12,10 +13,6 @@
 
 namespace warren::ctl {
 namespace {
-
-std::uint64_t amount_at(const json::value& object, std::string_view key) {
-  return static_cast<std::uint64_t>(number_at(object, key));
-}
 
 void show_sentences(std::ostream& out, std::string_view title, const json::array& sentences,
                     std::string_view if_none = {}) {
@@ -52,14 +49,14 @@ bool has_migration_ended(const json::value& status) {
 std::string migration_totals(const json::value& status) {
   return fmt::format(
       "Messages: {} left, {} moved here, {} sent to the old broker, {} possible duplicates",
-      amount_at(status, "left"), amount_at(status, "moved"), amount_at(status, "returned"),
-      amount_at(status, "duplicates"));
+      number_in(status, "left"), number_in(status, "moved"), number_in(status, "returned"),
+      number_in(status, "duplicates"));
 }
 
 void show_migration_plan(std::ostream& out, const json::value& plan) {
   out << fmt::format("Old broker: {}, RabbitMQ {}, with {}\nCompatibility level: {}\nDefinitions:",
                      text_at(plan, "source"), text_at(plan, "version"),
-                     count_text(amount_at(plan, "client_count"), "client"), text_at(plan, "level"));
+                     count_text(number_in(plan, "client_count"), "client"), text_at(plan, "level"));
   const char* separator = " ";
   for (const auto& section : plan.at("definitions").as_object()) {
     std::string noun(section.key());
@@ -67,8 +64,8 @@ void show_migration_plan(std::ostream& out, const json::value& plan) {
     out << std::exchange(separator, ", ") << noun << " " << section.value();
   }
   out << fmt::format("\nMessages: {}\nRoom: about {} for each copy; {} are free\n",
-                     amount_at(plan, "messages"), size_text(amount_at(plan, "needed_bytes")),
-                     size_text(amount_at(plan, "free_bytes")));
+                     number_in(plan, "messages"), size_text(number_in(plan, "needed_bytes")),
+                     size_text(number_in(plan, "free_bytes")));
   show_migrated_vhosts(out, plan);
   show_migration_rows(out, items_at(plan, "queues"), "vhost name type messages bytes consumers");
   show_sentences(out, "Problems that stop 'start' unless --force is given",
@@ -98,7 +95,7 @@ void show_migration_mode(std::ostream& out, const json::value& plan) {
 void show_return_plan(std::ostream& out, const json::value& plan) {
   out << fmt::format("Return to {}, RabbitMQ {}\nMessages in this cluster: {}\n",
                      text_at(plan, "source"), text_at(plan, "version"),
-                     amount_at(plan, "messages"));
+                     number_in(plan, "messages"));
   show_migrated_vhosts(out, plan);
   show_migration_rows(out, items_at(plan, "queues"), "vhost name messages");
   show_sentences(out, "Data that cannot move", items_at(plan, "left_behind"));
@@ -112,7 +109,7 @@ void show_migration_status(std::ostream& out, const json::value& status) {
     return;
   }
   out << fmt::format("Migration from {}: {}\nBegan: {}\n{}\n", text_at(status, "source"),
-                     text_at(status, "phase"), utc_text(amount_at(status, "began_ms")),
+                     text_at(status, "phase"), utc_text(number_in(status, "began_ms")),
                      migration_totals(status));
   show_migrated_vhosts(out, status);
   if (const json::value* checked = find_at(status, "checked");
@@ -124,16 +121,16 @@ void show_migration_status(std::ostream& out, const json::value& status) {
   show_migration_rows(out, items_at(status, "queues"),
                       ended ? "vhost name type left moved returned duplicates"
                             : "vhost name type state left moved returned duplicates old_consumers",
-                      amount_at(status, "queue_count"));
+                      number_in(status, "queue_count"));
   if (ended) {
     show_sentences(out, "Started in this cluster", items_at(status, "bridges"));
     show_sentences(out, "Differences in the definitions", items_at(status, "differences"),
                    "No difference in the definitions was found.");
     show_sentences(out, "Left behind", items_at(status, "left_behind"), "Nothing was left behind.");
   } else {
-    out << fmt::format("\nClients of the old broker: {}\n", amount_at(status, "client_count"));
+    out << fmt::format("\nClients of the old broker: {}\n", number_in(status, "client_count"));
     show_migration_rows(out, items_at(status, "clients"), "connection name user vhost protocol",
-                        amount_at(status, "client_count"));
+                        number_in(status, "client_count"));
     show_sentences(out, "Before the migration can end", items_at(status, "obstacles"));
   }
   show_sentences(out, "Warnings", items_at(status, "cautions"));

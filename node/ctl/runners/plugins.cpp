@@ -71,11 +71,9 @@ void ask_node(Context& context, const Invocation& invocation, Plugins& plugins) 
       "list_plugins", {{"timeout_ms", kPluginMs}},
       [&](const json::object& row) {
         const json::value value(row);
-        const json::value* running = row.if_contains("running");
         const std::string name = text_at(value, "name");
         plugins.versions[name] = text_at(value, "version");
-        if (running != nullptr && running->is_bool() && running->get_bool())
-          plugins.running.insert(name);
+        if (flag_in(row, "running")) plugins.running.insert(name);
       },
       kPluginMs);
   const json::value* given = listed ? member_in(*listed, "enabled_by_variable") : nullptr;

@@ -8,6 +8,7 @@
 #include <ostream>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/format.h"
@@ -52,8 +53,7 @@ bool wait_until(Context& context, Millis limit_ms, Ready ready) {
 bool is_booting(Context& context) {
   const auto booting = context.client->call("is_booting", {}, {}, kAttemptMs);
   if (!booting && booting.error().code == Errc::timeout) return true;  // busy with reading its data
-  const json::value* yes = booting ? find_at(*booting, "result") : nullptr;
-  return yes != nullptr && yes->is_bool() && yes->get_bool();
+  return booting && flag_in(*booting, "result");
 }
 
 /// A process counts as ended a moment before its last thread releases the entry.
@@ -112,12 +112,11 @@ int run_stop(Context& context, const Invocation& invocation) {
     return timed_out(context,
                      fmt::format("process {} of node {} is still running", pid, context.node));
   }
-  if (const json::value* work = end ? find_at(*end, "given_up") : nullptr;
-      work != nullptr && work->is_string() && !work->get_string().empty())
+  if (const std::string work = end ? text_in(*end, "given_up") : ""; !work.empty())
     return timed_out(
         context,
         fmt::format("node {} has stopped, but messages may be lost, because it has given up {}",
-                    context.node, std::string_view(work->get_string())));
+                    context.node, work));
   if (has_ended && entry && entry->pid == pid && has_ended_abruptly(context, *entry))
     return timed_out(
         context,

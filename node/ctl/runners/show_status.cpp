@@ -295,10 +295,10 @@ int run_environment(Context& context, const Invocation& invocation) {
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   const Outcome outcome = ask(context, invocation, {{"timeout_ms", timeout_of(invocation)}});
   if (outcome.exit != kExitOk) return outcome.exit;
-  const json::value* settings = member_in(outcome.result, "settings");
-  if (invocation.globals.formatter == "erlang" && settings != nullptr && settings->is_array()) {
+  const json::array* settings = value_in(outcome.result, "settings").if_array();
+  if (invocation.globals.formatter == "erlang" && settings != nullptr) {
     std::vector<Term> pairs;
-    for (const json::value& setting : settings->get_array()) {
+    for (const json::value& setting : *settings) {
       const json::value* value = member_in(setting, "value");
       const std::string text = value == nullptr     ? ""
                                : value->is_string() ? std::string(value->get_string())
@@ -310,11 +310,11 @@ int run_environment(Context& context, const Invocation& invocation) {
     return kExitOk;
   }
   if (print_formatted(context, invocation, outcome.result)) return kExitOk;
-  if (settings == nullptr || !settings->is_array()) return kExitOk;
+  if (settings == nullptr) return kExitOk;
   std::size_t width = 0;
-  for (const json::value& setting : settings->get_array())
+  for (const json::value& setting : *settings)
     width = std::max(width, text_at(setting, "key").size());
-  for (const json::value& setting : settings->get_array()) {
+  for (const json::value& setting : *settings) {
     context.world.out << fmt::format("{:<{}} = {}   # {}\n", text_at(setting, "key"), width,
                                      text_at(setting, "value"), text_at(setting, "source"));
   }

@@ -11,6 +11,7 @@
 #include <istream>
 #include <ostream>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/runners/show.h"
@@ -24,8 +25,7 @@ std::string standby_time_text(std::int64_t wall_ms) {
 }
 
 bool has_figure_at(const json::value& status, std::string_view key) {
-  const json::value* figure = find_at(status, key);
-  return figure != nullptr && figure->is_number();
+  return value_in(status, key).is_number();
 }
 
 std::string standby_lag_text(const json::value& status) {
@@ -47,21 +47,16 @@ std::string standby_addresses_text(const json::value& status, std::string_view k
   return text;
 }
 
-bool is_true_at(const json::value& object, std::string_view key) {
-  const json::value* value = find_at(object, key);
-  return value != nullptr && *value == true;
-}
-
 // ---- what the actions print ---------------------------------------------------------------------
 
 void show_standbys_of_primary(std::ostream& out, const json::value& status) {
-  if (!is_true_at(status, "has_credential"))
+  if (!flag_in(status, "has_credential"))
     out << "Standbys: none; 'rabbitmqctl standby credential' lets another cluster follow\n";
   else if (items_at(status, "standbys").empty())
     out << "Standbys: none is connected\n";
   for (const json::value& one : items_at(status, "standbys"))
     out << fmt::format("Standby {}: {}, lag {}\n", text_at(one, "name"),
-                       is_true_at(one, "connected") ? "connected" : "not connected",
+                       flag_in(one, "connected") ? "connected" : "not connected",
                        standby_lag_text(one));
   if (const std::string former = text_at(status, "fencing"); !former.empty())
     out << fmt::format("Former primary {}: not fenced yet; it is fenced as soon as it answers\n",

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
 
@@ -33,8 +34,7 @@ struct StreamPositions {
       return;
     }
     rows.emplace_back(row).erase("kind");
-    if (const auto* chunks = row.if_contains("stream_protocol");
-        chunks != nullptr && *chunks == true)
+    if (flag_in(row, "stream_protocol"))
       subscriptions[{std::string(text_at(row, "client")), std::string(text_at(row, "name"))}] =
           &rows.back();
   }

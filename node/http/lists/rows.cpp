@@ -8,6 +8,7 @@
 #include <set>
 #include <tuple>
 
+#include "base/plumbing/json_reader.h"
 #include "node/http/lists/listing.h"
 #include "node/stats/counter_sums.h"
 
@@ -19,23 +20,6 @@ using server::add_counters;
 
 namespace {
 
-const json::object kNothing;
-
-const json::object& object_at(const json::object& row, std::string_view column) {
-  const auto* value = row.if_contains(column);
-  return value != nullptr && value->is_object() ? value->get_object() : kNothing;
-}
-
-const json::array* array_at(const json::object& row, std::string_view column) {
-  const auto* value = row.if_contains(column);
-  return value == nullptr ? nullptr : value->if_array();
-}
-
-json::value column_or_null(const json::object& row, std::string_view column) {
-  const auto* value = row.if_contains(column);
-  return value == nullptr ? json::value(nullptr) : *value;
-}
-
 void empty_is_null(json::object& row, std::initializer_list<const char*> columns) {
   for (const char* column : columns)
     if (auto* value = row.if_contains(column);
@@ -45,7 +29,7 @@ void empty_is_null(json::object& row, std::initializer_list<const char*> columns
 
 /// Tools take counters that are missing for "never".
 void never_is_absent(json::object& row) {
-  const json::object& stats = object_at(row, "message_stats");
+  const json::object& stats = object_in(row, "message_stats");
   if (std::none_of(stats.begin(), stats.end(), [](const auto& entry) {
         return entry.value().is_number() && entry.value() != 0;
       }))
@@ -53,8 +37,7 @@ void never_is_absent(json::object& row) {
 }
 
 void open_table(json::object& row, const char* column) {
-  const auto* typed = row.if_contains(column);
-  json::value plain = plain_table(typed == nullptr ? json::value(nullptr) : *typed);
+  json::value plain = plain_table(value_in(row, column));
   row[column] = std::move(plain);
 }
 
@@ -103,9 +86,7 @@ std::string_view connection_of(std::string_view channel) {
 /// The nodes of pids such as <rabbit@host.example.org.1671646000.58.0>.
 json::array nodes_of(const json::object& row, std::string_view pids) {
   json::array out;
-  const auto* list = row.if_contains(pids);
-  if (list == nullptr || !list->is_array()) return out;
-  for (const json::value& pid : list->get_array()) {
+  for (const json::value& pid : array_in(row, pids)) {
     if (!pid.is_string()) continue;
     std::string_view node = pid.get_string();
     for (int part = 0; part < 3; ++part) node = node.substr(0, node.rfind('.'));
@@ -134,10 +115,10 @@ json::object queue_json(json::object row) {
   empty_is_null(
       row, {"policy", "operator_policy", "exclusive_consumer_tag", "single_active_consumer_tag"});
   never_is_absent(row);
-  if (object_at(row, "effective_policy_definition").empty())
+  if (object_in(row, "effective_policy_definition").empty())
     row["effective_policy_definition"] = json::object{};
   if (text_at(row, "type") == "quorum") {  // 3.10 has another name for it there
-    json::value active = column_or_null(row, "single_active_consumer_tag");
+    json::value active = value_in(row, "single_active_consumer_tag");
     row["single_active_consumer_ctag"] = std::move(active);
   }
   for (const char* key :
@@ -152,7 +133,7 @@ json::object connection_json(json::object row) {
   if (text_at(row, "protocol") == "{0,9,1}") row["protocol"] = "AMQP 0-9-1";
   if (text_at(row, "protocol") == "{1,0}") row["protocol"] = "AMQP 1-0";
   row["type"] = "network";
-  json::value user = column_or_null(row, "user");
+  json::value user = value_in(row, "user");
   row["user_who_performed_action"] = std::move(user);
   empty_is_null(row,
                 {"ssl_protocol", "ssl_key_exchange", "ssl_cipher", "ssl_hash", "peer_cert_subject",
@@ -165,7 +146,7 @@ json::object connection_json(json::object row) {
 json::object channel_json(json::object row) {
   row["connection_details"] = connection_details(connection_of(text_at(row, "name")));
   never_is_absent(row);
-  json::value user = column_or_null(row, "user");
+  json::value user = value_in(row, "user");
   row["user_who_performed_action"] = std::move(user);
   row.erase("pid");
   row.erase("connection");
@@ -199,8 +180,8 @@ json::object consumer_json(const json::object& row) {
                    {"channel_details", std::move(channel)}};
   for (const char* column : {"consumer_tag", "ack_required", "prefetch_count", "active",
                              "activity_status", "exclusive", "consumer_timeout"})
-    out[column] = column_or_null(row, column);
-  out["arguments"] = plain_table(column_or_null(row, "arguments"));
+    out[column] = value_in(row, column);
+  out["arguments"] = plain_table(value_in(row, "arguments"));
   return out;
 }
 
@@ -218,7 +199,7 @@ json::array nodes_json(json::array rows) {
   std::set<std::string, std::less<>> running;
   for (const auto& value : rows)
     if (const auto* row = value.if_object();
-        row != nullptr && column_or_null(*row, "running") == json::value(true))
+        row != nullptr && value_in(*row, "running") == json::value(true))
       running.emplace(text_at(*row, "name"));
   json::array out;
   for (auto& value : rows) {
@@ -227,7 +208,7 @@ json::array nodes_json(json::array rows) {
     row.erase("totals");
     row.erase("listeners");
     // Who does not run is no partition.
-    if (const auto* cut = array_at(row, "partitions")) {
+    if (const auto* cut = value_in(row, "partitions").if_array()) {
       json::array kept;
       std::copy_if(
           cut->begin(), cut->end(), std::back_inserter(kept), [&running](const json::value& name) {
@@ -264,7 +245,7 @@ void add_vhost(VhostTotals& to, const json::object& numbers) {
         number_at(numbers, "messages_ready") + number_at(numbers, "messages_unacknowledged");
   add_counters(to.lengths, lengths);
   add_counters(to.traffic, parts(numbers, {"recv_oct", "send_oct"}));
-  add_counters(to.message_stats, object_at(numbers, "message_stats"));
+  add_counters(to.message_stats, object_in(numbers, "message_stats"));
 }
 
 NodeSums sum_nodes(const json::array& rows, const std::function<bool(std::string_view)>& counts) {
@@ -274,11 +255,11 @@ NodeSums sum_nodes(const json::array& rows, const std::function<bool(std::string
   for (const auto& value : rows) {
     const auto* row = value.if_object();
     if (row == nullptr) continue;
-    append(sums.listeners, array_at(*row, "listeners"));
-    append(sums.contexts, array_at(*row, "contexts"));
-    const json::object& totals = object_at(*row, "totals");
-    add_counters(sums.churn_rates, object_at(totals, "churn_rates"));
-    for (const auto& [vhost, numbers] : object_at(totals, "vhosts")) {
+    append(sums.listeners, value_in(*row, "listeners").if_array());
+    append(sums.contexts, value_in(*row, "contexts").if_array());
+    const json::object& totals = object_in(*row, "totals");
+    add_counters(sums.churn_rates, object_in(totals, "churn_rates"));
+    for (const auto& [vhost, numbers] : object_in(totals, "vhosts")) {
       const auto* of_vhost = numbers.if_object();
       if (of_vhost == nullptr || !counts(vhost)) continue;
       add_vhost(sums.all, *of_vhost);

@@ -100,13 +100,10 @@ void memory_breakdown(server::Node& node, const std::function<void(Response)>& a
               Response response = text_response();
               MetricsText text(response.body);
               put_identity(text, call->node, "memory-breakdown");
-              const auto* parts =
-                  got && got->is_object() ? got->get_object().if_contains("memory") : nullptr;
-              if (parts != nullptr && parts->is_object())
-                for (const auto& [name, bytes] : parts->get_object())
-                  if (bytes.is_number())
-                    text.one("rabbitmq_memory_" + std::string(name) + "_bytes", Metric::gauge,
-                             "Memory used by this part", bytes.to_number<double>());
+              for (const auto& [name, bytes] : object_in(got ? &*got : nullptr, "memory"))
+                if (bytes.is_number())
+                  text.one("rabbitmq_memory_" + std::string(name) + "_bytes", Metric::gauge,
+                           "Memory used by this part", bytes.to_number<double>());
               call->respond(std::move(response));
             });
 }

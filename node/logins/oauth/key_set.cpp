@@ -15,12 +15,10 @@ namespace {
 
 bool is_for_signatures(const boost::json::object& key) {
   if (const auto* use = key.if_contains("use"); use != nullptr && *use == "enc") return false;
-  const auto* operations = key.if_contains("key_ops");
-  if (operations == nullptr || !operations->is_array() || operations->get_array().empty())
-    return true;
-  return std::any_of(
-      operations->get_array().begin(), operations->get_array().end(),
-      [](const boost::json::value& one) { return one == "verify" || one == "sign"; });
+  const boost::json::array& operations = array_in(key, "key_ops");
+  return operations.empty() || std::ranges::any_of(operations, [](const auto& one) {
+           return one == "verify" || one == "sign";
+         });
 }
 
 }  // namespace

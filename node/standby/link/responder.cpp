@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/plumbing/json_reader.h"
 #include "node/queues/stream/stream_follower.h"
 #include "node/standby/link/queue_puller.h"
 
@@ -38,8 +39,7 @@ Body packed_changes(const json::object& listed) {
     if (row.is_object())
       for (const char* key : {"uid", "version", "end", "messages"})
         out.u64(number_in(row.get_object(), key));
-  const json::value* since = listed.if_contains("since");
-  answer.fields["since"] = since == nullptr ? json::value() : *since;
+  answer.fields["since"] = value_in(listed, "since");
   if (const std::uint64_t count = number_in(listed, "leaderless"); count != 0)
     answer.fields["incomplete"] =
         fmt::format("{} queues of the primary have no leader that answers", count);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/error_cause.h"
+#include "base/plumbing/json_reader.h"
 #include "node/bridges/bridges.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/queue_groups.h"
@@ -189,10 +190,9 @@ bool NodeSite::lacks_ports() const {
 }
 
 void NodeSite::take_ports(const json::object& news) {
-  const json::value* ports = news.if_contains("ports");
-  if (ports == nullptr || !ports->is_object()) return;
+  const json::object& ports = object_in(news, "ports");
   for (const auto& [id, member] : catalogue().members())
-    if (const auto told = standby::number_in(ports->get_object(), member.name);
+    if (const auto told = standby::number_in(ports, member.name);
         told != 0 && id != app_.group()->self().value)
       ports_[member.name] = static_cast<std::uint16_t>(told);
 }
