@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/inert.h"
 #include "node/backup/definition_lists.h"
 #include "node/backup/json_fields.h"
@@ -28,7 +29,7 @@ Result<Selection> selection_of(const BackupSummary& backup, const RestoreRequest
 
 std::set<std::string> vhost_names(const json::value& document) {
   std::set<std::string> names;
-  for (const json::value& vhost : list_field(document, "vhosts"))
+  for (const json::value& vhost : array_in(document, "vhosts"))
     names.insert(text_field(vhost, "name"));
   return names;
 }
@@ -94,7 +95,7 @@ void drop_existing(json::value& document, const json::value& live) {
   for (const char* list : {"users", "vhosts", "permissions", "topic_permissions", "parameters",
                            "policies", "queues", "exchanges"}) {
     std::set<ObjectKey> existing;
-    for (const json::value& item : list_field(live, list)) existing.insert(key_of(item));
+    for (const json::value& item : array_in(live, list)) existing.insert(key_of(item));
     keep_in_list(document, list,
                  [&](const json::value& item) { return !existing.contains(key_of(item)); });
   }
@@ -181,7 +182,7 @@ Result<> check_selected(const RestorePlan& plan, const RestoreRequest& request) 
 }  // namespace
 
 bool is_marked_inert(const json::value& definition) {
-  return !field(field(definition, "arguments"), metadata::kInertArgument).is_null();
+  return !value_in(value_in(definition, "arguments"), metadata::kInertArgument).is_null();
 }
 
 Result<RestorePlan> plan_restore(const BackupSummary& backup, const RestoreRequest& request,
@@ -201,7 +202,7 @@ Result<RestorePlan> plan_restore(const BackupSummary& backup, const RestoreReque
   selection->narrow(document);
   const bool by_queue = request.queue || request.new_name || backup.header.queue_pattern;
   document.as_object().erase("mqtt_state");
-  for (const json::value& entry : list_field(backup.definitions, "mqtt_state")) {
+  for (const json::value& entry : array_in(backup.definitions, "mqtt_state")) {
     if (by_queue || !entry.is_object() || !selection->takes_vhost(text_field(entry, "vhost")))
       continue;
     json::object& restored = plan.mqtt_state.emplace_back(entry).get_object();

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/error_cause.h"
+#include "base/plumbing/json_reader.h"
 #include "node/access/patterns.h"
 #include "node/backup/definition_lists.h"
 #include "node/backup/json_fields.h"
@@ -61,7 +62,7 @@ void Selection::narrow(json::value& document) const {
 Result<> Selection::narrow_for_backup(json::value& document,
                                       const std::set<QueueName>& stores) const {
   narrow(document);
-  if (vhost_ && list_field(document, "vhosts").empty())
+  if (vhost_ && array_in(document, "vhosts").empty())
     return make_error(Errc::not_found, "Virtual host '" + *vhost_ + "' does not exist",
                       Cause::no_such_vhost);
   if (!pattern_) return {};

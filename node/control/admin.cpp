@@ -7,7 +7,6 @@
 #include "base/error_cause.h"
 #include "base/memory/answer_charge.h"
 #include "base/plumbing/json_reader.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_damage.h"
 #include "node/control/admin_mqtt_state.h"
 #include "node/control/admin_stream_clients.h"
@@ -36,13 +35,13 @@ namespace warren::server {
 namespace json = boost::json;
 
 std::string AdminCall::text(std::string_view key, std::string fallback) const {
-  return transport::text_arg(args, key, fallback);
+  return text_in(args, key, fallback);
 }
 
-bool AdminCall::flag(std::string_view key) const { return transport::flag_arg(args, key); }
+bool AdminCall::flag(std::string_view key) const { return flag_in(args, key); }
 
 std::int64_t AdminCall::number(std::string_view key, std::int64_t fallback) const {
-  return transport::number_arg(args, key, fallback);
+  return integer_in(args, key, fallback);
 }
 
 std::vector<std::string> AdminCall::vhosts() const {
@@ -198,7 +197,7 @@ void carry_out(Node& node, const std::string& name, const AdminMethod& method, j
 
 void handle_admin_call(Node& node, const std::string& method, json::object args,
                        const std::shared_ptr<transport::CallSink>& sink) {
-  const std::string meant = transport::text_arg(args, "of_cluster", "");
+  const std::string meant = text_in(args, "of_cluster");
   if (!meant.empty() && meant != membership::to_hex(node.local_state().cluster_id))
     return sink->fail(Errc::unavailable,
                       "inconsistent_cluster: a node of another cluster runs under the name " +
@@ -209,7 +208,7 @@ void handle_admin_call(Node& node, const std::string& method, json::object args,
                       "this node does not know the control method '" + method + "'");
   if (found->normalise != nullptr) found->normalise(args);
   // With `local_only` another member asks, and that member has waited already.
-  if (found->awaits != Awaits::leaders || transport::flag_arg(args, "local_only"))
+  if (found->awaits != Awaits::leaders || flag_in(args, "local_only"))
     return carry_out(node, method, *found, std::move(args), sink, false);
   await_leaders(node, [&node, method, found, args = std::move(args), sink] {
     carry_out(node, method, *found, args, sink, false);

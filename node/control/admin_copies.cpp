@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/majority.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
 #include "node/app/balancing.h"
 #include "node/app/maintenance.h"
@@ -164,10 +164,9 @@ void show_copies(const AdminCall& call, const metadata::QueueDef& def) {
         for (const auto& one : answers) {
           if (!one.answer) continue;
           for (const json::object& said : one.answer->rows) {
-            const std::string name = transport::text_arg(said, "Node Name");
-            const auto row = std::ranges::find_if(rows, [&](const auto& has) {
-              return transport::text_arg(has, "Node Name") == name;
-            });
+            const std::string name = text_in(said, "Node Name");
+            const auto row = std::ranges::find_if(
+                rows, [&](const auto& has) { return text_in(has, "Node Name") == name; });
             if (row == rows.end()) continue;
             if (said.contains("Last Log Index") ||
                 (said.contains("Last Written") && !row->contains("Last Log Index")))

@@ -7,9 +7,9 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/walk.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/broker/routing/holding.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
@@ -128,17 +128,18 @@ void list_exchanges(AdminCall& call) {
   if (!any || others.empty()) return show_exchanges(call, {});
   json::object args = call.args;
   args.erase("columns");  // the caller's columns do not apply
-  call.node.cluster().ask_members(
-      others, "list_delayed", args, call.within(call.node.settings().cluster.status_timeout_ms),
-      [call](const std::vector<transport::NodeAnswer>& answers) {
-        DelayedMessages delayed;
-        for (const auto& one : answers)
-          if (one.answer)
-            for (const auto& row : one.answer->rows)
-              delayed[{transport::text_arg(row, "vhost"), transport::text_arg(row, "name")}] =
-                  row.at("messages_delayed").to_number<std::uint64_t>();
-        if (!call.sink->closed() && call.node.app() == call.app) show_exchanges(call, delayed);
-      });
+  call.node.cluster().ask_members(others, "list_delayed", args,
+                                  call.within(call.node.settings().cluster.status_timeout_ms),
+                                  [call](const std::vector<transport::NodeAnswer>& answers) {
+                                    DelayedMessages delayed;
+                                    for (const auto& one : answers)
+                                      if (one.answer)
+                                        for (const auto& row : one.answer->rows)
+                                          delayed[{text_in(row, "vhost"), text_in(row, "name")}] =
+                                              row.at("messages_delayed").to_number<std::uint64_t>();
+                                    if (!call.sink->closed() && call.node.app() == call.app)
+                                      show_exchanges(call, delayed);
+                                  });
 }
 
 /// Lists the publish counts of this node, for each exchange that was published to.

@@ -7,10 +7,10 @@
 #include <memory>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/stop_deadlock.h"
 #include "cluster/membership/votes.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
 #include "node/app/maintenance.h"
 #include "node/control/admin.h"
@@ -137,7 +137,7 @@ membership::StopIntent stop_intent_in(const transport::NodeAnswer& one) {
   using enum membership::StopIntent;
   if (!one.answer) return silent;
   const json::object* said = one.answer->result.if_object();
-  return said != nullptr && transport::flag_arg(*said, "leaves") ? leaves : stays;
+  return said != nullptr && flag_in(*said, "leaves") ? leaves : stays;
 }
 
 struct StopWait {

@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/walk.h"
 #include "cluster/raft/quorum.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/former_arguments.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/publish_holds.h"
@@ -281,7 +281,7 @@ void list_queues(AdminCall& call) {
 
 /// Both arguments together mean all queues.
 void drop_online_with_offline(json::object& args) {
-  if (transport::flag_arg(args, "online") && transport::flag_arg(args, "offline"))
+  if (flag_in(args, "online") && flag_in(args, "offline"))
     for (const char* both : {"online", "offline"}) args.erase(both);
 }
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/control/admin.h"
 
 namespace warren::server {
@@ -20,7 +20,7 @@ bool only_reads(std::string_view method, const json::object& args) {
   if (found == nullptr) return false;
   // Other methods ignore `dry_run`, so it must not keep their changes out of the log.
   return found->effect == Effect::reads ||
-         (found->effect == Effect::changes_unless_dry_run && transport::flag_arg(args, "dry_run"));
+         (found->effect == Effect::changes_unless_dry_run && flag_in(args, "dry_run"));
 }
 
 // The arguments that are logged, in the order in which they appear. `value` is not among them: it
@@ -106,7 +106,7 @@ std::optional<AuditLine> call_line(std::string_view method, const json::object& 
   for (const auto key : kAuditedArguments) add_audited_value(line, key, args.if_contains(key));
   if (method == "put_user")  // it replaces the user, with or without a password
     line.add_flag("can_log_in",
-                  args.contains("password") || !transport::text_arg(args, "password_hash").empty());
+                  args.contains("password") || !text_in(args, "password_hash").empty());
   return line;
 }
 
@@ -117,7 +117,7 @@ std::shared_ptr<transport::CallSink> audited(Logger& log, std::string_view metho
   auto line = call_line(method, args);
   if (!line || !sink->caller().audited()) return sink;
   // The call that turns the audit log off could not be written after it has ended.
-  if (method == "set_log_level" && transport::text_arg(args, "category") == "audit")
+  if (method == "set_log_level" && text_in(args, "category") == "audit")
     AuditLine(*line).add("outcome", "requested").write(log, sink->caller());
   return std::make_shared<AuditedSink>(log, std::move(*line), std::move(sink));
 }

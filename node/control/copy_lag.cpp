@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/voter_choice.h"
 #include "cluster/transport/calls/call_args.h"
@@ -28,7 +29,7 @@ constexpr Millis kGrace = 1'000;
 std::int64_t as_arg(raft::NodeId member) { return static_cast<std::int64_t>(member.value); }
 
 std::uint64_t number_of(const json::object& args, std::string_view key) {
-  return static_cast<std::uint64_t>(transport::number_arg(args, key, 0));
+  return static_cast<std::uint64_t>(integer_in(args, key));
 }
 
 /// The combined findings of the leaders.

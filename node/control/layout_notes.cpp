@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/plumbing/json_reader.h"
-#include "cluster/transport/calls/call_args.h"
 
 namespace warren::server {
 
@@ -18,7 +17,7 @@ std::string note_on_zone(const boost::json::array& zones, const std::string& nod
   for (const boost::json::value& zone : zones) {
     std::vector<std::string> nodes = texts_in(zone.as_object(), "nodes");
     if (std::erase(nodes, node) == 0) continue;
-    return fmt::format("Zone: {}{}{}", transport::text_arg(zone.as_object(), "name"),
+    return fmt::format("Zone: {}{}{}", text_in(zone.as_object(), "name"),
                        nodes.empty() ? "" : ", together with ", fmt::join(nodes, ", "));
   }
   return "Zone: none";
@@ -47,9 +46,9 @@ std::vector<std::string> layout_notes(const boost::json::object& status, const s
   const boost::json::value* found = status.if_contains("can_lose");
   if (found == nullptr) return {};  // The broker has stopped in the meantime.
   const boost::json::object& can_lose = found->as_object();
-  std::vector<std::string> notes{"Fault tolerance: " + transport::text_arg(can_lose, "summary")};
+  std::vector<std::string> notes{"Fault tolerance: " + text_in(can_lose, "summary")};
   if (const boost::json::value* zones = can_lose.if_contains("zones")) {
-    notes.push_back("Zone tolerance: " + transport::text_arg(can_lose, "zone_text"));
+    notes.push_back("Zone tolerance: " + text_in(can_lose, "zone_text"));
     notes.push_back(note_on_zone(zones->as_array(), node));
   }
   for (std::string& note : notes_on_witness(status, node)) notes.push_back(std::move(note));

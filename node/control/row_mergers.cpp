@@ -5,8 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/walk.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/control/cluster_listing.h"
 #include "node/control/views/unserved_queues.h"
 #include "node/stats/counter_sums.h"
@@ -94,8 +94,8 @@ class QueueMerger final : public RowMerger {
  private:
   /// Two members may both list a queue while its leadership moves.
   bool was_shown(const json::object& queue) {
-    const auto* def = call_.broker().catalogue().find_queue(transport::text_arg(queue, "vhost"),
-                                                            transport::text_arg(queue, "name"));
+    const auto* def =
+        call_.broker().catalogue().find_queue(text_in(queue, "vhost"), text_in(queue, "name"));
     return def != nullptr && !shown_.insert(def->uid).second;
   }
 
@@ -215,8 +215,7 @@ class ExchangeCountMerger final : public RowMerger {
 
   bool add(const json::object& row) override {
     if (const auto* more = row.if_contains("message_stats"); more != nullptr && more->is_object())
-      add_counters(sums_[{transport::text_arg(row, "vhost"), transport::text_arg(row, "name")}],
-                   more->get_object());
+      add_counters(sums_[{text_in(row, "vhost"), text_in(row, "name")}], more->get_object());
     return true;
   }
 

@@ -8,13 +8,13 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/majority.h"
 #include "cluster/membership/node_tags.h"
 #include "cluster/membership/voter_choice.h"
 #include "cluster/metadata/witness.h"
 #include "cluster/metadata/zones.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_values.h"
 #include "node/control/views/explanation.h"
 #include "node/runtime/node_brief.h"
@@ -166,9 +166,8 @@ std::vector<std::string> placement_warnings(const metadata::Catalogue& catalogue
   const auto* policy = std::get_if<metadata::PutPolicy>(&command);
   if (policy == nullptr) return {};
   const json::value definition = parsed_json(policy->def.definition);
-  const std::string tag = definition.is_object()
-                              ? transport::text_arg(definition.get_object(), "member-placement-tag")
-                              : "";
+  const std::string tag =
+      definition.is_object() ? text_in(definition.get_object(), "member-placement-tag") : "";
   if (tag.empty() || membership::is_tag_in_use(catalogue, tag)) return {};
   return {membership::unknown_tag_warning(tag)};
 }

@@ -304,11 +304,11 @@ void CopyComparison::rebuild_next(App& app) {
       [this, uid](const std::vector<transport::NodeAnswer>& answers) {
         const json::value* answer =
             !answers.empty() && answers.front().answer ? &answers.front().answer->result : nullptr;
-        const json::value* aside = said_in(answer, "aside");
+        const json::value* aside = member_in(answer, "aside");
         const auto* queue =
             node_.app() == nullptr ? nullptr : node_.app()->broker().catalogue().find_queue(uid);
         if (queue != nullptr && aside != nullptr && *aside == true)
-          on_set_aside(*node_.app(), *queue, said_in(answer, "held"));
+          on_set_aside(*node_.app(), *queue, member_in(answer, "held"));
         after(kComparisonPause);
       });
 }

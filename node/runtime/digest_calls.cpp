@@ -116,7 +116,7 @@ class NodeComparisonHost final : public queue_logs::ComparisonHost,
          done = std::move(done)](const std::vector<transport::NodeAnswer>& answers) {
           if (!host->is_running()) return;
           if (answers.empty() || !answers.front().answer) return done({});
-          done(number_lists_in(said_in(&answers.front().answer->result, field)));
+          done(number_lists_in(member_in(&answers.front().answer->result, field)));
         });
   }
 

@@ -25,11 +25,6 @@ membership::NodeBrief node_brief_of(Node& node);
 membership::NodeBrief node_brief_with_links(Node& node);
 /// The brief in an answer to the call node_brief; nothing if the call failed.
 std::optional<membership::NodeBrief> brief_in(const Result<transport::CallAnswer>& answer);
-/// The value that a member gave under that name in an answer; null when it gave none.
-inline const boost::json::value* said_in(const boost::json::value* answer, std::string_view name) {
-  return answer == nullptr || !answer->is_object() ? nullptr
-                                                   : answer->get_object().if_contains(name);
-}
 /// One object per listener, with protocol and purpose.
 boost::json::array listeners_json(const Node& node);
 /// One object per active alarm.

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/error_cause.h"
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/runtime/node.h"
 
 namespace warren::server {
@@ -19,7 +19,7 @@ class QueueRecovery::Answer final : public transport::CallSink {
   explicit Answer(QueueRecovery& owner) : owner_(owner) {}
 
   bool row(const boost::json::object& row) override {
-    const auto text = [&row](const char* key) { return transport::text_arg(row, key, ""); };
+    const auto text = [&row](const char* key) { return text_in(row, key); };
     if (!text("token").empty()) token_ = text("token");
     if (obstacle_.empty() && is_failed_row_result(text("result")))
       obstacle_ = fmt::format("queue '{}' in vhost '{}' is not recovered yet: {}", text("name"),

@@ -13,7 +13,6 @@
 
 #include "base/plumbing/json_reader.h"
 #include "cluster/lifecycle/peer_status.h"
-#include "cluster/transport/calls/call_args.h"
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/net/client_ports.h"
 #include "node/runtime/certificate_expiry.h"
@@ -108,8 +107,7 @@ struct MemberReport {
         settings[std::string(one.key())] = std::string(one.value().get_string());
     for (const json::value& one : array_in(answer, "warnings"))
       if (const json::object* row = one.if_object())
-        warnings.insert(NodeWarning{transport::text_arg(*row, "kind", ""), member,
-                                    transport::text_arg(*row, "text", "")});
+        warnings.insert(NodeWarning{text_in(*row, "kind"), member, text_in(*row, "text")});
   }
 };
 

@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/runtime/cluster_service.h"
 
 namespace warren::server {
@@ -95,8 +95,7 @@ class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
     }
     for (const json::object& row : one.answer->rows) {
       const auto count = [&row](const char* key) {
-        return static_cast<std::uint64_t>(
-            std::max<std::int64_t>(0, transport::number_arg(row, key, 0)));
+        return static_cast<std::uint64_t>(std::max<std::int64_t>(0, integer_in(row, key)));
       };
       offer(count("uid"),
             {{count("applied"), count("messages"), count("bytes"), count("consuming_nodes")},

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/plumbing/json_reader.h"
-#include "cluster/transport/calls/call_args.h"
 
 namespace warren::server {
 
@@ -54,11 +53,11 @@ LeaderView read_leader_view(const json::object& answer) {
     const auto uid = value.to_number<metadata::QueueUid>(invalid);
     if (!invalid) view.leaderless.push_back(uid);
   }
-  view.leaderless_count = static_cast<std::uint64_t>(
-      std::max<std::int64_t>(0, transport::number_arg(sent, "leaderless_count", 0)));
+  view.leaderless_count =
+      static_cast<std::uint64_t>(std::max<std::int64_t>(0, integer_in(sent, "leaderless_count")));
   for (const auto& [vhost, age] : object_in(sent, "change_ages"))
     if (age.is_int64()) view.change_ages[std::string(vhost)] = age.get_int64();
-  if (const Millis age = transport::number_arg(sent, "unlisted_change_age", -1); age >= 0)
+  if (const Millis age = integer_in(sent, "unlisted_change_age", -1); age >= 0)
     view.unlisted_change_age = age;
   return view;
 }

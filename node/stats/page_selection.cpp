@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/plumbing/json_reader.h"
-#include "cluster/transport/calls/call_args.h"
 
 namespace warren::server {
 
@@ -24,7 +23,6 @@ std::optional<OmittedRows> OmittedRows::from_row(const json::object& row) {
 
 PageSelection::PageSelection(const json::object& args, std::string member, AnswerCharge charge)
     : member_(std::move(member)), charge_(std::move(charge)) {
-  using transport::flag_arg, transport::text_arg;
   const json::object* select = value_in(args, "select").if_object();
   if (select == nullptr) return;
   if (const auto* vhosts = select->if_contains("vhosts"); vhosts != nullptr && vhosts->is_array()) {
@@ -32,12 +30,12 @@ PageSelection::PageSelection(const json::object& args, std::string member, Answe
     for (const json::value& name : vhosts->get_array())
       if (name.is_string()) names.emplace(name.get_string());
   }
-  if (select->contains("user")) user_ = text_arg(*select, "user");
-  if (select->contains("connection")) connection_ = text_arg(*select, "connection");
-  names_ = NameFilter(text_arg(*select, "filter"), flag_arg(*select, "use_regex"));
-  sort_column_ = text_arg(*select, "sort");
-  is_reversed_ = flag_arg(*select, "reverse");
-  wants_keys_ = flag_arg(*select, "keys_only");
+  if (select->contains("user")) user_ = text_in(*select, "user");
+  if (select->contains("connection")) connection_ = text_in(*select, "connection");
+  names_ = NameFilter(text_in(*select, "filter"), flag_in(*select, "use_regex"));
+  sort_column_ = text_in(*select, "sort");
+  is_reversed_ = flag_in(*select, "reverse");
+  wants_keys_ = flag_in(*select, "keys_only");
   limit_ = number_in(*select, "limit");
   if (const json::object* skips = value_in(*select, "skip").if_object())
     skip_ = number_in(*skips, member_);

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 
 namespace warren::server {
 
@@ -14,8 +14,8 @@ namespace json = boost::json;
 std::optional<SampleRange> sample_range(const json::object& args, const char* name) {
   constexpr std::int64_t kSamplesMax = 1500;       // of one counter
   constexpr std::int64_t kSecondsMax = 1LL << 40;  // times in ms must not overflow
-  const SampleRange range{transport::number_arg(args, std::string(name) + "_age", 0),
-                          transport::number_arg(args, std::string(name) + "_incr", 0)};
+  const SampleRange range{integer_in(args, std::string(name) + "_age", 0),
+                          integer_in(args, std::string(name) + "_incr", 0)};
   if (range.age_s <= 0 || range.step_s <= 0 || range.age_s > kSecondsMax ||
       range.age_s / range.step_s >= kSamplesMax)
     return std::nullopt;

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/plumbing/json_reader.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/app/metadata_group.h"
 #include "node/stats/sampler.h"
 #include "node/stats/uncounted_queues.h"
@@ -152,7 +151,7 @@ void TotalsPoll::add_up(const RoundRef& round) {
     }
     answering.insert(one.node_name);
     round->reports.views[one.node_name] = read_leader_view(one.answer->result.get_object());
-    const Millis age = transport::number_arg(one.answer->result.get_object(), "age_ms", 0);
+    const Millis age = integer_in(one.answer->result.get_object(), "age_ms", 0);
     round->reports.oldest_wall_ms = std::min(
         round->reports.oldest_wall_ms, round->wall_ms - std::clamp<Millis>(age, 0, round->wall_ms));
   }
@@ -180,7 +179,7 @@ bool TotalsPoll::step(Round& round) {
       round.answers.pop_back();
     } else {
       const json::object& row = one.answer->rows.back();
-      round.parts[transport::text_arg(row, "vhost")][one.node_name] = reported_values(row);
+      round.parts[text_in(row, "vhost")][one.node_name] = reported_values(row);
       one.answer->rows.pop_back();
     }
     return true;

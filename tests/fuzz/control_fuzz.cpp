@@ -2,6 +2,7 @@
 // (definitions, parameters, policies). What is accepted can be applied, and is then nothing new.
 
 #include "base/assert.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/catalogue.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/definitions.h"
@@ -32,11 +33,11 @@ void arguments(std::string_view text) {
   for (const auto& column : transport::wanted_columns(*args)) FUZZ_CHECK(args->contains("columns") || column.empty());
   for (const auto& cell : *args) {
     const std::string_view key(cell.key().data(), cell.key().size());
-    const auto number = transport::number_arg(*args, key, -7);
+    const auto number = integer_in(*args, key, -7);
     FUZZ_CHECK(!cell.value().is_int64() || number == cell.value().get_int64());
     FUZZ_CHECK(cell.value().is_number() || number == -7);
-    FUZZ_CHECK(cell.value().is_string() || transport::text_arg(*args, key, "none") == "none");
-    FUZZ_CHECK(!transport::flag_arg(*args, key) || cell.value().is_bool());
+    FUZZ_CHECK(cell.value().is_string() || text_in(*args, key, "none") == "none");
+    FUZZ_CHECK(!flag_in(*args, key) || cell.value().is_bool());
   }
   const auto again = transport::parse_call_args(boost::json::serialize(*args));
   FUZZ_CHECK(again.has_value());

@@ -4,19 +4,15 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <cmath>
-#include <limits>
 
 #include "base/json_limits.h"
+#include "base/plumbing/json_reader.h"
 
 namespace warren::transport {
 
 namespace json = boost::json;
 
 namespace {
-
-const json::value* find(const json::object& args, std::string_view key) {
-  return args.if_contains({key.data(), key.size()});
-}
 
 /// Numbers beyond a double read as infinity, which does not read again once it is written.
 bool is_finite(const json::value& value) {
@@ -31,7 +27,7 @@ bool is_finite(const json::value& value) {
 }  // namespace
 
 std::string encode_call_json(const json::object& object) {
-  const auto* raw = find(object, kRawBytesKey);
+  const auto* raw = member_in(object, kRawBytesKey);
   if (raw == nullptr || !raw->is_string()) return json::serialize(object);
   json::object rest;
   for (const auto& cell : object)
@@ -68,37 +64,8 @@ Result<json::object> parse_call_args(std::string_view bytes) {
 }
 
 std::set<std::string, std::less<>> wanted_columns(const json::object& args) {
-  std::set<std::string, std::less<>> wanted;
-  const auto* columns = find(args, "columns");
-  if (columns == nullptr || !columns->is_array()) return wanted;
-  for (const auto& column : columns->get_array()) {
-    if (column.is_string()) wanted.emplace(column.get_string());
-  }
-  return wanted;
-}
-
-std::string text_arg(const json::object& args, std::string_view key, std::string_view otherwise) {
-  const auto* value = find(args, key);
-  if (value == nullptr || !value->is_string()) return std::string(otherwise);
-  return {value->get_string().data(), value->get_string().size()};
-}
-
-bool flag_arg(const json::object& args, std::string_view key) {
-  const auto* value = find(args, key);
-  return value != nullptr && value->is_bool() && value->get_bool();
-}
-
-std::int64_t number_arg(const json::object& args, std::string_view key, std::int64_t otherwise) {
-  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
-  const auto* value = find(args, key);
-  if (value == nullptr) return otherwise;
-  if (value->is_int64()) return value->get_int64();
-  if (value->is_uint64())
-    return static_cast<std::int64_t>(std::min<std::uint64_t>(value->get_uint64(), kMax));
-  if (!value->is_double()) return otherwise;
-  const double number = value->get_double();
-  if (number >= 9.2e18) return kMax;
-  return number <= -9.2e18 ? -kMax : static_cast<std::int64_t>(number);
+  const std::vector<std::string> columns = texts_in(args, "columns");
+  return {columns.begin(), columns.end()};
 }
 
 }  // namespace warren::transport

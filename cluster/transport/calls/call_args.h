@@ -1,9 +1,8 @@
 #pragma once
-// The arguments of a control call: read from JSON that somebody sent, and asked for by name. Pure.
+// The arguments of a control call: written as JSON, and read from what somebody sent. Pure.
 
 #include <boost/json/object.hpp>
 
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
@@ -29,10 +28,5 @@ Result<boost::json::object> parse_call_args(std::string_view bytes);
 
 /// The columns that a listing is asked for; none = all.
 std::set<std::string, std::less<>> wanted_columns(const boost::json::object& args);
-
-// A value of the wrong type counts as absent; numbers out of range are as near as possible.
-std::string text_arg(const boost::json::object& args, std::string_view key, std::string_view otherwise = {});
-bool flag_arg(const boost::json::object& args, std::string_view key);
-std::int64_t number_arg(const boost::json::object& args, std::string_view key, std::int64_t otherwise);
 
 }  // namespace warren::transport

@@ -6,8 +6,8 @@
 #include <boost/json.hpp>
 
 #include "base/audit.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/auth/cookie_rotation.h"
-#include "cluster/transport/calls/call_args.h"
 
 namespace warren::transport {
 
@@ -15,12 +15,12 @@ void RotationService::call(const boost::json::object& args, const std::shared_pt
                            const Survey& survey) {
   std::string step;
   for (const char* name : {"stage", "commit", "retire"}) {
-    if (!flag_arg(args, name)) continue;
+    if (!flag_in(args, name)) continue;
     if (!step.empty())
       return sink->fail(Errc::invalid_argument, "give one step: stage, commit or retire");
     step = name;
   }
-  const bool is_forced = flag_arg(args, "force");
+  const bool is_forced = flag_in(args, "force");
   if (step.empty() && is_forced)
     return sink->fail(Errc::invalid_argument, "--force needs a step: stage, commit or retire");
   const auto take = [self = shared_from_this(), step, is_forced,

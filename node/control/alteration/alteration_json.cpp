@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "base/table_json.h"
-#include "cluster/transport/calls/call_args.h"
 
 namespace warren::server {
 
@@ -63,9 +63,9 @@ Result<broker::Alteration> read_alteration(const json::object& args) {
   auto set = read_new_arguments(args);
   if (!set) return set.error();
   broker::Alteration request{.set = std::move(*set),
-                             .ends_former = transport::flag_arg(args, "end_former"),
-                             .force = transport::flag_arg(args, "force"),
-                             .dry_run = transport::flag_arg(args, "dry_run")};
+                             .ends_former = flag_in(args, "end_former"),
+                             .force = flag_in(args, "force"),
+                             .dry_run = flag_in(args, "dry_run")};
   if (const auto* names = args.if_contains("remove")) {
     if (!names->is_array() || !std::ranges::all_of(names->get_array(), &json::value::is_string))
       return invalid_alteration("remove must be an array of names");

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/app/app.h"
 #include "node/broker/alteration/habit_census.h"
 #include "node/broker/alteration/planner.h"
@@ -31,11 +31,11 @@ broker::HabitCounts read_habits(const json::value& answer) {
   for (const json::value& item : answer.get_array()) {
     const json::object* row = item.if_object();
     if (row == nullptr) continue;
-    broker::ConsumerHabit habit{{}, transport::flag_arg(*row, "global_prefetch")};
+    broker::ConsumerHabit habit{{}, flag_in(*row, "global_prefetch")};
     if (row->contains("arguments"))
-      habit.declaration = {static_cast<std::uint32_t>(transport::number_arg(*row, "arguments", 0)),
-                           metadata::parse_queue_type(transport::text_arg(*row, "type"))};
-    counts[habit] += static_cast<std::uint64_t>(transport::number_arg(*row, "consumers", 0));
+      habit.declaration = {static_cast<std::uint32_t>(integer_in(*row, "arguments")),
+                           metadata::parse_queue_type(text_in(*row, "type"))};
+    counts[habit] += static_cast<std::uint64_t>(integer_in(*row, "consumers"));
   }
   return counts;
 }

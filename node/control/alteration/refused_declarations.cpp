@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/broker/alteration/redeclarations.h"
 
 namespace warren::server {
@@ -65,19 +65,16 @@ class RefusedDeclarationSink final : public transport::CallSink {
   Actor caller() const override { return sink_->caller(); }
 
  private:
-  static Millis age_ms(const json::object& refusal) {
-    return transport::number_arg(refusal, "age_ms", 0);
-  }
+  static Millis age_ms(const json::object& refusal) { return integer_in(refusal, "age_ms"); }
 
   void finish_if_complete() {
     if (!has_answers_ || !explanation_) return;
     if (auto* result = explanation_->if_object(); result != nullptr && !refusal_.empty()) {
-      using transport::text_arg;
-      (*result)["text"] = fmt::format("{}\n{} refused a declaration {} s ago: {}\n{}",
-                                      with_refusal_in_summary(text_arg(*result, "text")),
-                                      text_arg(refusal_, "node"), age_ms(refusal_) / 1000,
-                                      printable(text_arg(refusal_, "error")),
-                                      printable(text_arg(refusal_, "advice")));
+      (*result)["text"] =
+          fmt::format("{}\n{} refused a declaration {} s ago: {}\n{}",
+                      with_refusal_in_summary(text_in(*result, "text")), text_in(refusal_, "node"),
+                      age_ms(refusal_) / 1000, printable(text_in(refusal_, "error")),
+                      printable(text_in(refusal_, "advice")));
       (*result)["refused_declaration"] = refusal_;
     }
     sink_->done(*explanation_);

@@ -36,14 +36,6 @@ broker::ContentsHost contents_host(App& app) {
           [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); }};
 }
 
-std::uint64_t unsigned_arg(const json::object& args, std::string_view key,
-                           std::uint64_t otherwise) {
-  const json::value* value = args.if_contains(key);
-  if (value != nullptr && value->is_uint64()) return value->get_uint64();
-  if (value == nullptr || !value->is_int64() || value->get_int64() < 0) return otherwise;
-  return static_cast<std::uint64_t>(value->get_int64());
-}
-
 ContentsCall::ContentsCall(AdminCall call, const char* method, Millis patience)
     : call_(std::move(call)),
       method_(method),
@@ -58,7 +50,7 @@ Result<void> ContentsCall::read_items() {
   for (const json::value& queue : queues->get_array()) {
     if (!queue.is_object())
       return make_error(Errc::invalid_argument, "an item of 'queues' is not an object");
-    const std::uint64_t size = unsigned_arg(queue.get_object(), "size", 0);
+    const std::uint64_t size = number_in(queue.get_object(), "size", 0);
     if (size > raw.size()) break;
     items_.push_back({queue.get_object(), raw.substr(0, size), {}, {}, {}});
     raw.remove_prefix(size);
@@ -70,12 +62,12 @@ Result<void> ContentsCall::read_items() {
 
 const metadata::QueueDef* ContentsCall::find_queue(const json::object& args) const {
   const metadata::Catalogue& catalogue = call_.broker().catalogue();
-  const std::uint64_t uid = unsigned_arg(args, "uid", 0);
+  const std::uint64_t uid = number_in(args, "uid", 0);
   if (!args.contains("name")) return catalogue.find_queue(uid);
-  const std::string vhost = transport::text_arg(args, "vhost", "/");
-  const std::string name = transport::text_arg(args, "name");
-  const auto* def = transport::flag_arg(args, "delays") ? catalogue.find_delay(vhost, name)
-                                                        : catalogue.find_queue(vhost, name);
+  const std::string vhost = text_in(args, "vhost", "/");
+  const std::string name = text_in(args, "name");
+  const auto* def = flag_in(args, "delays") ? catalogue.find_delay(vhost, name)
+                                            : catalogue.find_queue(vhost, name);
   return def != nullptr && (uid == 0 || def->uid == uid) ? def : nullptr;
 }
 
@@ -129,7 +121,7 @@ void ContentsCall::route(bool up_to_date) {
       continue;
     }
     const bool allows_transient =
-        method_ == std::string_view("load_contents") && transport::flag_arg(item.args, "transient");
+        method_ == std::string_view("load_contents") && flag_in(item.args, "transient");
     if (!broker::has_stored_contents(*def) && !allows_transient) {
       item.result = cluster_access::failure_fields(make_error(
           Errc::unsupported,
@@ -275,7 +267,7 @@ void ContentsCall::take_answer(const std::vector<std::size_t>& numbers,
     Item& item = items_[numbers[n]];
     const json::object* own =
         results != nullptr && n < results->size() ? (*results)[n].if_object() : nullptr;
-    const std::uint64_t size = own != nullptr ? unsigned_arg(*own, "size", 0) : 0;
+    const std::uint64_t size = own != nullptr ? number_in(*own, "size", 0) : 0;
     if (own == nullptr || size > raw.size()) {
       item.result = cluster_access::failure_fields(failure);
       continue;

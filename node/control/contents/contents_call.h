@@ -19,9 +19,6 @@ namespace warren::server {
 
 /// Requires: the app runs.
 broker::ContentsHost contents_host(App& app);
-/// The JSON number under `key` with all its 64 bits; `otherwise` if it is absent or negative.
-std::uint64_t unsigned_arg(const boost::json::object& args, std::string_view key,
-                           std::uint64_t otherwise);
 
 /// Owner: the loop's thread. The steps, timers and calls to other nodes keep the object alive.
 class ContentsCall : public std::enable_shared_from_this<ContentsCall> {

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "base/plumbing/hashes.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/walk.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/control/contents/contents_call.h"
 
 namespace warren::server {
@@ -176,7 +176,7 @@ class ClusterVersions : public std::enable_shared_from_this<ClusterVersions> {
   std::optional<std::string> digests_of(const std::string& node) const {
     const json::value* since = call_.args.if_contains("since");
     if (since == nullptr || !since->is_object()) return std::nullopt;
-    return transport::text_arg(since->get_object(), node);
+    return text_in(since->get_object(), node);
   }
 
   void ask(const std::string& node) {
@@ -217,9 +217,9 @@ class ClusterVersions : public std::enable_shared_from_this<ClusterVersions> {
       return part_done();
     }
     rows_.insert(rows_.end(), rows->get_array().begin(), rows->get_array().end());
-    since_[node] = transport::text_arg(*part, "digests");
-    served_.queues += unsigned_arg(*part, "count", 0);
-    served_.sum += unsigned_arg(*part, "sum", 0);
+    since_[node] = text_in(*part, "digests");
+    served_.queues += number_in(*part, "count");
+    served_.sum += number_in(*part, "sum");
     part_done();
   }
 

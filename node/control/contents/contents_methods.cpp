@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/error_cause.h"
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/cluster_access/slice_loads.h"
 #include "node/control/contents/contents_call.h"
@@ -32,7 +32,7 @@ class ReadContents final : public ContentsCall {
  public:
   explicit ReadContents(AdminCall call)
       : ContentsCall(std::move(call), "read_contents", kPatienceMs),
-        budget_(std::clamp<std::uint64_t>(unsigned_arg(call_.args, "max_bytes", kCallBytes), 1,
+        budget_(std::clamp<std::uint64_t>(number_in(call_.args, "max_bytes", kCallBytes), 1,
                                           broker::kLoadCallBytes)),
         room_(budget_) {}
 
@@ -67,11 +67,11 @@ class ReadContents final : public ContentsCall {
     auto job = jobs_.find(number);
     if (job == jobs_.end()) {
       broker::ReadRequest request;
-      request.from = unsigned_arg(item.args, "from", 1);
-      request.until = unsigned_arg(item.args, "until", 0);
-      request.max_bytes = unsigned_arg(item.args, "max_bytes", request.max_bytes);
-      request.mirror = transport::flag_arg(item.args, "mirror");
-      request.live_from = std::max<std::uint64_t>(1, unsigned_arg(item.args, "live_from", 1));
+      request.from = number_in(item.args, "from", 1);
+      request.until = number_in(item.args, "until");
+      request.max_bytes = number_in(item.args, "max_bytes", request.max_bytes);
+      request.mirror = flag_in(item.args, "mirror");
+      request.live_from = std::max<std::uint64_t>(1, number_in(item.args, "live_from", 1));
       if (call_.flag("routes"))
         request.find_target = broker::targets_by_uid(call_.broker().catalogue(), item.def);
       if (request.from == 0 || request.from > kPositionMax)
@@ -108,8 +108,7 @@ class ReadContents final : public ContentsCall {
 };
 
 SliceUploads::Part upload_part(const json::object& args) {
-  return {unsigned_arg(args, "upload", 0), unsigned_arg(args, "total", 0),
-          unsigned_arg(args, "offset", 0)};
+  return {number_in(args, "upload"), number_in(args, "total"), number_in(args, "offset")};
 }
 
 class LoadContents final : public ContentsCall {
@@ -132,7 +131,7 @@ class LoadContents final : public ContentsCall {
   /// A stale call must not change a cluster that has been promoted, or made a standby, meanwhile.
   Result<void> check_role(const Item& item) const {
     const metadata::SiteDef& site = call_.broker().catalogue().cluster().site;
-    if (!transport::flag_arg(item.args, "mirror")) {
+    if (!flag_in(item.args, "mirror")) {
       if (!site.passive()) return {};
       return make_error(Errc::permission_denied, metadata::site_refusal(site));
     }
@@ -143,7 +142,7 @@ class LoadContents final : public ContentsCall {
   /// A node passes a mark on to dead letters only if it knows that the restore is unfinished.
   Result<broker::RestoreMark> restore_mark(const Item& item) const {
     const metadata::Catalogue& catalogue = call_.broker().catalogue();
-    const std::string key = transport::text_arg(item.args, "restore");
+    const std::string key = text_in(item.args, "restore");
     if (key.empty() || item.input.empty()) return broker::RestoreMark{0};
     if (!broker::unfinished_restore(catalogue, key))
       return make_error(Errc::unavailable, "its node has no record of the restore");
@@ -159,22 +158,20 @@ class LoadContents final : public ContentsCall {
     if (const metadata::QueueDef* full = call_.broker().catalogue().find_queue(
             queues.dead_letters().refuser_of_restored(item.def.uid)))
       (*item.result)["refused_by"] = printable(full->name);
-    if (const auto queue = queues.served(item.def.uid);
-        queue && transport::flag_arg(item.args, "retry"))
+    if (const auto queue = queues.served(item.def.uid); queue && flag_in(item.args, "retry"))
       queue->retry_dead_letters();
   }
 
   /// Leaves the load without a job when more parts of its slice are to come.
   Result<void> begin(const Item& item, Load& load) {
-    broker::LoadRequest request{unsigned_arg(item.args, "source", 0),
-                                transport::flag_arg(item.args, "mirror"), std::nullopt};
+    broker::LoadRequest request{number_in(item.args, "source"), flag_in(item.args, "mirror"),
+                                std::nullopt};
     if (request.source == 0) return make_error(Errc::invalid_argument, "'source' is missing");
-    request.protects = !request.mirror && transport::flag_arg(item.args, "protects");
-    request.allows_transient = !request.mirror && transport::flag_arg(item.args, "transient");
+    request.protects = !request.mirror && flag_in(item.args, "protects");
+    request.allows_transient = !request.mirror && flag_in(item.args, "transient");
     request.find_target = broker::targets_by_name(call_.broker().catalogue(), item.def);
-    if (item.args.contains("unused_at"))
-      request.unused_at = unsigned_arg(item.args, "unused_at", 0);
-    request.leaving_below = unsigned_arg(item.args, "leaving_below", 0);
+    if (item.args.contains("unused_at")) request.unused_at = number_in(item.args, "unused_at");
+    request.leaving_below = number_in(item.args, "leaving_below");
     const auto mark = restore_mark(item);
     if (!mark) return mark.error();
     request.restore_mark = *mark;

@@ -6,7 +6,6 @@
 
 #include "base/encoding.h"
 #include "base/plumbing/json_reader.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/routing/holding.h"
 #include "node/control/messages/delayed_batches.h"
@@ -87,20 +86,19 @@ class DelayedRequest : public std::enable_shared_from_this<DelayedRequest> {
   }
 
   void on_batch(const json::object& batch) {
-    using transport::number_arg, transport::text_arg;
-    if (batch.contains("postponed")) return retry(text_arg(batch, "postponed"));
-    if (until_ == 0) total_ = number_arg(batch, "total", 0);
+    if (batch.contains("postponed")) return retry(text_in(batch, "postponed"));
+    if (until_ == 0) total_ = integer_in(batch, "total");
     if (probes()) {
-      until_ = number_arg(batch, "until", 1);
+      until_ = integer_in(batch, "until", 1);
       return ask_leader();
     }
-    handled_ += number_arg(batch, "handled", 0);
-    too_late_ += number_arg(batch, "too_late", 0);
+    handled_ += integer_in(batch, "handled");
+    too_late_ += integer_in(batch, "too_late");
     for (const json::value& row : array_in(batch, "messages"))
       if (row.is_object()) call_.sink->row(row.get_object());
     for (const json::value& id : array_in(batch, "found"))
       if (id.is_string()) not_found_.erase(std::string(id.get_string()));
-    const std::string before = std::exchange(from_, text_arg(batch, "next"));
+    const std::string before = std::exchange(from_, text_in(batch, "next"));
     if (from_.empty() || (lists() && handled_ >= limit_))
       return call_.sink->done(lists() ? end_of_page() : final_report());
     if (from_ == before) return retry("its leader is waiting for the disc");

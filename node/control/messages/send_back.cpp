@@ -4,7 +4,7 @@
 #include <deque>
 #include <set>
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/publish_holds.h"
 #include "node/clients/rights.h"
@@ -38,10 +38,8 @@ class LeaderAnswerSink final : public transport::CallSink {
       : then_(std::move(then)) {}
 
   bool row(const json::object& row) override {
-    using transport::text_arg;
-    letters_.push_back({text_arg(row, "id"), text_arg(row, "queue"), text_arg(row, "exchange"),
-                        text_arg(row, "routing_key"),
-                        transport::number_arg(row, "payload_bytes", 0)});
+    letters_.push_back({text_in(row, "id"), text_in(row, "queue"), text_in(row, "exchange"),
+                        text_in(row, "routing_key"), integer_in(row, "payload_bytes")});
     return true;
   }
   void done(const json::value& result) override {
@@ -142,12 +140,12 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
 
   void on_listed(LeaderAnswer& answer) {
     listed_ = std::move(answer.letters);
-    if (all_ && until_ == 0) total_ = transport::number_arg(answer.result, "ready", 0);
-    until_ = transport::number_arg(answer.result, "until", 0);
-    from_ = transport::text_arg(answer.result, "next");
+    if (all_ && until_ == 0) total_ = integer_in(answer.result, "ready");
+    until_ = integer_in(answer.result, "until");
+    from_ = text_in(answer.result, "next");
     if (!all_) {
-      const auto seen = std::clamp<std::int64_t>(transport::number_arg(answer.result, "at", 0), 0,
-                                                 std::ssize(ids_));
+      const auto seen =
+          std::clamp<std::int64_t>(integer_in(answer.result, "at"), 0, std::ssize(ids_));
       ids_.erase(ids_.begin(), ids_.begin() + seen);
       report_.add({}, LetterOutcome::missing, static_cast<std::size_t>(seen) - listed_.size());
     }
@@ -273,7 +271,7 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
   }
 
   void on_counted(LeaderAnswer& answer) {
-    const std::int64_t arrived = transport::number_arg(answer.result, "arrived", 0);
+    const std::int64_t arrived = integer_in(answer.result, "arrived");
     const auto target = in_doubt_.extract(in_doubt_.begin());
     const std::size_t sent = std::min(static_cast<std::size_t>(arrived), target.mapped().size());
     if (sent != 0) report_.add(target.key(), LetterOutcome::sent, sent);

@@ -13,7 +13,6 @@
 #include "base/crc32c.h"
 #include "base/plumbing/json_reader.h"
 #include "cluster/replica/copy_salvage.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
 #include "node/app/data_repair.h"
 #include "node/control/admin_damage.h"
@@ -42,9 +41,9 @@ CopyRemains decode_remains(const json::object& fields) {
   CopyRemains copy{{number_in(fields, "term"), number_in(fields, "index")},
                    number_in(fields, "promised"),
                    {},
-                   transport::flag_arg(fields, "has_checkpoint"),
-                   transport::flag_arg(fields, "is_closed"),
-                   transport::flag_arg(fields, "may_recover")};
+                   flag_in(fields, "has_checkpoint"),
+                   flag_in(fields, "is_closed"),
+                   flag_in(fields, "may_recover")};
   if (const json::value* holes = fields.if_contains("holes"))
     if (auto indexes = json::try_value_to<std::vector<raft::Index>>(*holes))
       copy.holes = std::move(*indexes);
@@ -66,14 +65,14 @@ void run_salvage_step(const AdminCall& call, const json::object& step, const OnS
   if (def == nullptr) return done(make_error(Errc::not_found, "the queue has been deleted"));
   DataRepair& repair = call.app->group()->repair();
   replica::CopySalvage salvage(repair.copies());
-  if (transport::flag_arg(step, "dry_run")) return done(encode_remains(salvage.remains(def->uid)));
-  if (transport::flag_arg(step, "prepares")) {
+  if (flag_in(step, "dry_run")) return done(encode_remains(salvage.remains(def->uid)));
+  if (flag_in(step, "prepares")) {
     if (salvage.remains(def->uid).end.index != 0)
       call.app->queue_groups().members().expect_lost_tail(def->uid);
     return done(json::object{});
   }
   call.node.loop().want_turn();
-  if (transport::flag_arg(step, "survives"))
+  if (flag_in(step, "survives"))
     return repair.queues().salvage(*def, decode_remains(step), [done](const Result<void>& result) {
       result ? done(json::object{}) : done(result.error());
     });

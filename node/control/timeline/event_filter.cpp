@@ -5,13 +5,12 @@
 #include <limits>
 #include <string_view>
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/control/views/marked_fields.h"
 
 namespace warren::server {
 
 namespace json = boost::json;
-using transport::text_arg;
 
 namespace {
 
@@ -27,31 +26,31 @@ bool concerns_all_users(std::string_view action) {
 
 bool event_names_node(const json::object& row, const std::string& node) {
   const json::object& details = row.at("details").as_object();
-  return text_arg(row, "node") == node || text_arg(details, "node") == node ||
-         text_arg(details, "from") == node || text_arg(details, "to") == node;
+  return text_in(row, "node") == node || text_in(details, "node") == node ||
+         text_in(details, "from") == node || text_in(details, "to") == node;
 }
 
 bool event_names_queue(const json::object& row, const std::string& queue) {
   const json::object& details = row.at("details").as_object();
-  if (text_arg(row, "vhost").empty()) return false;
+  if (text_in(row, "vhost").empty()) return false;
   for (const char* key : {"queue", "target", "destination"})
-    if (text_arg(details, key) == queue) return true;
-  return text_arg(row, "name") == queue &&
-         !ends_with_any(text_arg(row, "action"),
+    if (text_in(details, key) == queue) return true;
+  return text_in(row, "name") == queue &&
+         !ends_with_any(text_in(row, "action"),
                         {"_exchange", "_policy", "_parameter", "_delayed_messages", "_shovel"});
 }
 
 }  // namespace
 
 EventFilter::EventFilter(const json::object& args)
-    : since_ms_(transport::number_arg(args, "since", std::numeric_limits<Millis>::min())),
-      until_ms_(transport::number_arg(args, "until", std::numeric_limits<Millis>::max())),
-      node_(text_arg(args, "about_node")),
-      queue_(text_arg(args, "queue")),
-      kind_(text_arg(args, "kind")),
-      text_(text_arg(args, "text")),
-      objects_only_(transport::flag_arg(args, "objects_only")),
-      with_nodes_(transport::flag_arg(args, "with_nodes")) {
+    : since_ms_(integer_in(args, "since", std::numeric_limits<Millis>::min())),
+      until_ms_(integer_in(args, "until", std::numeric_limits<Millis>::max())),
+      node_(text_in(args, "about_node")),
+      queue_(text_in(args, "queue")),
+      kind_(text_in(args, "kind")),
+      text_(text_in(args, "text")),
+      objects_only_(flag_in(args, "objects_only")),
+      with_nodes_(flag_in(args, "with_nodes")) {
   const json::value* names = args.if_contains("vhosts");
   if (names == nullptr || !names->is_array()) return;
   vhosts_.emplace();
@@ -60,18 +59,18 @@ EventFilter::EventFilter(const json::object& args)
 }
 
 bool EventFilter::accepts(const json::object& row, std::string_view line) {
-  const Millis time = transport::number_arg(row, "time", 0);
+  const Millis time = integer_in(row, "time");
   return is_visible(row) && time >= since_ms_ && time <= until_ms_ &&
-         (kind_.empty() || text_arg(row, "kind").starts_with(kind_)) &&
+         (kind_.empty() || text_in(row, "kind").starts_with(kind_)) &&
          (node_.empty() || event_names_node(row, node_)) &&
          (queue_.empty() || event_names_queue(row, queue_)) &&
          (text_.empty() || has_text(row, line));
 }
 
 bool EventFilter::is_visible(const json::object& row) {
-  const bool is_audited = text_arg(row, "kind") == "audit";
-  const std::string action = text_arg(row, "action"), vhost = text_arg(row, "vhost");
-  if (objects_only_ && vhosts_ && action == "delete_vhost") vhosts_->erase(text_arg(row, "name"));
+  const bool is_audited = text_in(row, "kind") == "audit";
+  const std::string action = text_in(row, "action"), vhost = text_in(row, "vhost");
+  if (objects_only_ && vhosts_ && action == "delete_vhost") vhosts_->erase(text_in(row, "name"));
   if (objects_only_ && is_audited && !concerns_all_users(action)) return false;
   return !vhosts_ || vhosts_->contains(vhost) || (with_nodes_ && !is_audited && vhost.empty());
 }

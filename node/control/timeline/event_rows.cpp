@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/audit.h"
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/stats/queue_reasons.h"
 
 namespace warren::server {
@@ -59,15 +59,14 @@ std::string event_span_text(Millis span) {
 }
 
 std::string audited_change_sentence(const json::object& row, const json::object& details) {
-  using transport::text_arg;
-  std::string object = text_arg(row, "name");
+  std::string object = text_in(row, "name");
   for (const char* key : {"username", "node", "queue", "exchange"})
-    if (object.empty()) object = text_arg(details, key);
-  const std::string vhost = text_arg(row, "vhost");
-  return fmt::format("{} ran {}{}{}{}", text_arg(row, "user"), text_arg(row, "action"),
+    if (object.empty()) object = text_in(details, key);
+  const std::string vhost = text_in(row, "vhost");
+  return fmt::format("{} ran {}{}{}{}", text_in(row, "user"), text_in(row, "action"),
                      object.empty() ? "" : " on '" + object + "'",
                      vhost.empty() ? "" : " in vhost '" + vhost + "'",
-                     text_arg(details, "outcome") == "unknown" ? ", with an unknown outcome" : "");
+                     text_in(details, "outcome") == "unknown" ? ", with an unknown outcome" : "");
 }
 
 }  // namespace
@@ -98,27 +97,26 @@ json::object timeline_row(const timeline::Event& event) {
 }
 
 std::string timeline_sentence(const json::object& row) {
-  using transport::number_arg, transport::text_arg;
   const json::object& details = row.at("details").as_object();
-  const std::string kind = text_arg(row, "kind");
+  const std::string kind = text_in(row, "kind");
   if (kind == "audit") return printable(audited_change_sentence(row, details));
-  const std::string variant = text_arg(details, "cause") + text_arg(details, "resource");
+  const std::string variant = text_in(details, "cause") + text_in(details, "resource");
   for (const EventSentence& sentence : kEventSentences) {
     if (sentence.kind != kind || (!sentence.variant.empty() && sentence.variant != variant))
       continue;
-    const std::string from = text_arg(details, "from");
+    const std::string from = text_in(details, "from");
     fmt::dynamic_format_arg_store<fmt::format_context> values;
-    values.push_back(fmt::arg("node", text_arg(row, "node")));
-    values.push_back(fmt::arg("reporter", text_arg(row, "reporter")));
+    values.push_back(fmt::arg("node", text_in(row, "node")));
+    values.push_back(fmt::arg("reporter", text_in(row, "reporter")));
     values.push_back(fmt::arg("from", from.empty() ? std::string("a former node") : from));
-    values.push_back(fmt::arg("to", text_arg(details, "to")));
-    values.push_back(fmt::arg("queue", fmt::format("queue '{}' in vhost '{}'",
-                                                   text_arg(row, "name"), text_arg(row, "vhost"))));
-    values.push_back(fmt::arg("lasted", event_span_text(number_arg(details, "lasted_ms", 0))));
-    values.push_back(fmt::arg("pause", event_span_text(number_arg(details, "unavailable_ms", 0))));
+    values.push_back(fmt::arg("to", text_in(details, "to")));
+    values.push_back(fmt::arg("queue", fmt::format("queue '{}' in vhost '{}'", text_in(row, "name"),
+                                                   text_in(row, "vhost"))));
+    values.push_back(fmt::arg("lasted", event_span_text(integer_in(details, "lasted_ms"))));
+    values.push_back(fmt::arg("pause", event_span_text(integer_in(details, "unavailable_ms"))));
     return printable(fmt::vformat(sentence.form, values));
   }
-  return printable(fmt::format("{} on {}", kind, text_arg(row, "node")));  // from a later release
+  return printable(fmt::format("{} on {}", kind, text_in(row, "node")));  // from a later release
 }
 
 json::object as_failover_row(const json::object& row) {

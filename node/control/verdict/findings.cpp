@@ -8,13 +8,11 @@
 #include <string_view>
 
 #include "base/plumbing/json_reader.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/stats/queue_reasons.h"
 
 namespace warren::server {
 
 namespace json = boost::json;
-using transport::flag_arg, transport::number_arg, transport::text_arg;
 
 namespace {
 
@@ -37,7 +35,7 @@ void judge_absence(const json::object& status, bool shows_details, Verdict& verd
   const json::object& can_lose = object_in(status, "can_lose");
   const std::vector<std::string> absent = absent_members(status);
   const std::string names = fmt::format("{}", fmt::join(absent, ", "));
-  const std::string tolerance = text_arg(can_lose, "summary");
+  const std::string tolerance = text_in(can_lose, "summary");
   const bool has_majority = !can_lose.contains("last_resort");
   if (!has_majority) {
     Finding lost{kOutageLevel, "no_majority", "node", "The cluster has " + tolerance};
@@ -45,7 +43,7 @@ void judge_absence(const json::object& status, bool shows_details, Verdict& verd
         "{}. The cluster then resumes by itself, with all confirmed messages.",
         absent.empty() ? "Repair the discs of the other nodes, or the network between them"
                        : "Start " + names + ", or repair the network");
-    if (shows_details) lost.last_resort = text_arg(can_lose, "last_resort");
+    if (shows_details) lost.last_resort = text_in(can_lose, "last_resort");
     verdict.add(std::move(lost));
   }
   if (absent.empty()) return;
@@ -108,17 +106,17 @@ constexpr auto kProblemWords = std::to_array<ProblemWords>({
 
 void judge_problem_kind(const json::object& row, const ProblemWords& words, Verdict& verdict) {
   const json::array& examples = array_in(row, "examples");
-  const auto count = static_cast<std::size_t>(number_arg(row, "count", 0));
-  const std::string kind = text_arg(row, "kind"), about(words.about);
+  const auto count = static_cast<std::size_t>(integer_in(row, "count"));
+  const std::string kind = text_in(row, "kind"), about(words.about);
   const bool shares_finding = count > kNamedInVerdict && !words.several.empty();
   std::vector<std::string> titles;
   for (std::size_t at = 0; at < std::min(examples.size(), kNamedInVerdict); ++at) {
     const json::object& example = examples[at].as_object();
-    const std::string vhost = text_arg(example, "vhost"), name = text_arg(example, "name");
+    const std::string vhost = text_in(example, "vhost"), name = text_in(example, "name");
     titles.push_back(object_title(name, vhost));
     if (shares_finding) continue;
     std::string text(words.one);
-    const std::string reason = text_arg(example, "reason");
+    const std::string reason = text_in(example, "reason");
     if (!text.empty()) text.replace(text.find('%'), 1, titles.back());
     text += (text.empty() || reason.empty() ? "" : ": ") + reason;
     verdict.add({words.level, kind, about, std::move(text), vhost, name});
@@ -134,16 +132,16 @@ std::string far_behind_text(const json::object& standby) {
   const json::value* lag = standby.if_contains("lag_seconds");
   const double seconds = lag != nullptr && lag->is_number() ? lag->to_number<double>() : 0;
   if (seconds <= kFarBehindSeconds) return "";
-  const std::int64_t messages = number_arg(standby, "lag_messages", -1);
+  const std::int64_t messages = integer_in(standby, "lag_messages", -1);
   return fmt::format("{} and {} {} behind", span_text(static_cast<Millis>(seconds * 1000)),
                      messages < 0 ? "an unknown number of" : std::to_string(messages),
                      messages == 1 ? "message" : "messages");
 }
 
 std::string standby_trouble(const json::object& site) {
-  const std::string primary = text_arg(site, "primary"), error = text_arg(site, "error");
+  const std::string primary = text_in(site, "primary"), error = text_in(site, "error");
   const std::string why = error.empty() ? "" : ": " + error;
-  if (text_arg(site, "link") == "connecting") return "is not connected to " + primary + why;
+  if (text_in(site, "link") == "connecting") return "is not connected to " + primary + why;
   if (!error.empty()) return "cannot copy everything from " + primary + why;
   const std::string lag = far_behind_text(site);
   return lag.empty() ? "" : "is " + lag;
@@ -163,16 +161,16 @@ std::vector<std::string> absent_members(const json::object& status) {
 void judge_members(const json::object& status, bool shows_details, Verdict& verdict) {
   const json::object& can_lose = object_in(status, "can_lose");
   verdict.set_fault_tolerance(
-      std::min(number_arg(can_lose, "metadata", 0), number_arg(can_lose, "queues", 0)),
-      text_arg(can_lose, "summary"));
+      std::min(integer_in(can_lose, "metadata"), integer_in(can_lose, "queues")),
+      text_in(can_lose, "summary"));
   judge_absence(status, shows_details, verdict);
   const auto add = [&verdict](const char* kind, std::string_view node, std::string_view text) {
     verdict.add(
         {kWarningLevel, kind, "node", fmt::format("{} {}", node, text), "", std::string(node)});
   };
   for (const json::value& alarm : array_in(status, "alarms")) {
-    const bool is_memory = text_arg(alarm.as_object(), "resource") == "memory";
-    add("alarm", text_arg(alarm.as_object(), "node"),
+    const bool is_memory = text_in(alarm.as_object(), "resource") == "memory";
+    add("alarm", text_in(alarm.as_object(), "node"),
         is_memory ? "is short of memory: its alarm makes publishers wait"
                   : "is short of disc space: its alarm makes publishers wait");
   }
@@ -184,7 +182,7 @@ void judge_members(const json::object& status, bool shows_details, Verdict& verd
       add("maintenance", node, "is in maintenance: it takes no clients");
   if (shows_details) return;
   for (const json::value& one : array_in(status, "impaired"))
-    add("node_impaired", text_arg(one.as_object(), "node"), "or one of its links is impaired");
+    add("node_impaired", text_in(one.as_object(), "node"), "or one of its links is impaired");
 }
 
 void judge_unavailable(const UnavailableQueues& queues, const json::object& status,
@@ -192,11 +190,10 @@ void judge_unavailable(const UnavailableQueues& queues, const json::object& stat
   if (queues.count == 0) return;
   const json::object& recovery = object_in(status, "recovery");
   // Queues without copies are also unavailable while their node is down, and no election helps.
-  const auto electing =
-      static_cast<std::uint64_t>(number_arg(recovery, "queues_without_leader", 0));
-  if (flag_arg(recovery, "elections_under_way") && 2 * electing >= queues.count)
+  const auto electing = static_cast<std::uint64_t>(integer_in(recovery, "queues_without_leader"));
+  if (flag_in(recovery, "elections_under_way") && 2 * electing >= queues.count)
     return verdict.add({kWarningLevel, "recovering", "queue",
-                        "The cluster is recovering: " + text_arg(recovery, "text")});
+                        "The cluster is recovering: " + text_in(recovery, "text")});
   if (queues.count > std::min(kNamedInVerdict, queues.examples.size()))
     return verdict.add({kOutageLevel, "queue_unavailable", "queue",
                         fmt::format("{} {} nobody", queues.count,
@@ -207,7 +204,7 @@ void judge_unavailable(const UnavailableQueues& queues, const json::object& stat
 }
 
 void judge_problems(const json::array& problems, Verdict& verdict) {
-  const auto kind_of = [](const json::value& row) { return text_arg(row.as_object(), "kind"); };
+  const auto kind_of = [](const json::value& row) { return text_in(row.as_object(), "kind"); };
   for (const ProblemWords& words : kProblemWords)
     for (const json::value& row : problems)
       if (kind_of(row) == words.kind) judge_problem_kind(row.as_object(), words, verdict);
@@ -215,7 +212,7 @@ void judge_problems(const json::array& problems, Verdict& verdict) {
     const std::string kind = kind_of(row);
     if (kind == "not_examined") {
       for (const json::value& example : array_in(row.as_object(), "examples"))
-        verdict.add_gap(text_arg(example.as_object(), "reason"));
+        verdict.add_gap(text_in(example.as_object(), "reason"));
     } else if (std::ranges::count(kProblemWords, kind, &ProblemWords::kind) == 0) {
       // A member of a later release may know further kinds.
       const std::string one = "% has the problem " + kind, several = "times " + kind;
@@ -225,13 +222,13 @@ void judge_problems(const json::array& problems, Verdict& verdict) {
 }
 
 void judge_standby(const json::object& site, bool shows_details, Verdict& verdict) {
-  const std::string role = text_arg(site, "role");
+  const std::string role = text_in(site, "role");
   const auto add = [&verdict](std::string text, Finding::Level level = kWarningLevel) {
     verdict.add({level, "standby", "node", std::move(text)});
   };
   if (role == "fenced")
     return add(fmt::format("This cluster refuses clients, because {} replaced it",
-                           shows_details ? text_arg(site, "primary") : "its standby"),
+                           shows_details ? text_in(site, "primary") : "its standby"),
                kOutageLevel);
   if (role == "handing_over") return add("This cluster refuses clients during a switchover");
   if (role == "standby")
@@ -245,16 +242,16 @@ void judge_standby(const json::object& site, bool shows_details, Verdict& verdic
   bool is_any_connected = false;
   for (const json::value& value : array_in(site, "standbys")) {
     const json::object& standby = value.as_object();
-    if (!flag_arg(standby, "connected")) continue;
+    if (!flag_in(standby, "connected")) continue;
     is_any_connected = true;
     if (const std::string lag = far_behind_text(standby); !lag.empty())
-      add(text_arg(standby, "name") + " is " + lag);
+      add(text_in(standby, "name") + " is " + lag);
   }
-  if (flag_arg(site, "has_credential") && !is_any_connected) add("No standby cluster is connected");
+  if (flag_in(site, "has_credential") && !is_any_connected) add("No standby cluster is connected");
 }
 
 void judge_migration(const json::object& migration, Verdict& verdict) {
-  const std::string phase = text_arg(migration, "phase"), error = text_arg(migration, "error");
+  const std::string phase = text_in(migration, "phase"), error = text_in(migration, "error");
   if (phase == "none" || phase == "finished" || phase == "returned") return;
   const auto add = [&verdict](std::string text) {
     verdict.add({kWarningLevel, "migration", "migration", std::move(text)});
@@ -262,11 +259,11 @@ void judge_migration(const json::object& migration, Verdict& verdict) {
   if (!error.empty()) return add("The migration is interrupted: " + error);
   std::vector<const json::object*> failed;
   for (const json::value& queue : array_in(migration, "queues"))
-    if (!text_arg(queue.as_object(), "error").empty()) failed.push_back(&queue.as_object());
+    if (!text_in(queue.as_object(), "error").empty()) failed.push_back(&queue.as_object());
   if (failed.empty()) return;
-  add(fmt::format("The migration cannot move {}{}: {}", text_arg(*failed.front(), "name"),
+  add(fmt::format("The migration cannot move {}{}: {}", text_in(*failed.front(), "name"),
                   failed.size() == 1 ? "" : fmt::format(" and {} more", failed.size() - 1),
-                  text_arg(*failed.front(), "error")));
+                  text_in(*failed.front(), "error")));
 }
 
 /// The threshold is that of the alert BackupTooOld.

@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/lifecycle/peer_status.h"
 #include "cluster/membership/feature_flags.h"
 #include "cluster/membership/impairments.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/app/balancing.h"
 #include "node/runtime/own_call.h"
 #include "node/runtime/warning_watch.h"
@@ -22,7 +22,6 @@
 namespace warren::server {
 
 namespace json = boost::json;
-using transport::number_arg, transport::text_arg;
 
 namespace {
 
@@ -95,7 +94,7 @@ class ProblemSurvey : public std::enable_shared_from_this<ProblemSurvey> {
 
   void take_answer(const json::object& answer, const char* subject, Take take) {
     if (answer.contains("error"))
-      record("not_examined", "", "", fmt::format("{} ({})", subject, text_arg(answer, "error")));
+      record("not_examined", "", "", fmt::format("{} ({})", subject, text_in(answer, "error")));
     if (const json::value* rows = answer.if_contains("rows"))
       for (const json::value& row : rows->as_array()) (this->*take)(row.as_object());
     if (const json::value* names = answer.if_contains("silent_members"))
@@ -103,34 +102,34 @@ class ProblemSurvey : public std::enable_shared_from_this<ProblemSurvey> {
   }
 
   void take_object(const json::object& row) {
-    const std::string kind = text_arg(row, "kind");
+    const std::string kind = text_in(row, "kind");
     if (row.contains("unnamed"))
-      kinds_[kind].count += static_cast<std::uint64_t>(number_arg(row, "unnamed", 0));
+      kinds_[kind].count += static_cast<std::uint64_t>(integer_in(row, "unnamed"));
     else
-      add(kind, text_arg(row, "vhost"), text_arg(row, "name"), text_arg(row, "reason"));
+      add(kind, text_in(row, "vhost"), text_in(row, "name"), text_in(row, "reason"));
   }
 
   /// A rate limit only slows its publishers, and a limit of 0 is a deliberate ban.
   void take_quota(const json::object& row) {
-    const std::int64_t most = number_arg(row, "value", 0);
-    const std::string limit = text_arg(row, "limit");
-    if (text_arg(row, "scope") == "vhost" && !limit.ends_with("-rate") && most > 0 &&
-        number_arg(row, "used", 0) >= most)
-      add("limit_reached", text_arg(row, "name"), limit, fmt::format("it is {}", most));
+    const std::int64_t most = integer_in(row, "value");
+    const std::string limit = text_in(row, "limit");
+    if (text_in(row, "scope") == "vhost" && !limit.ends_with("-rate") && most > 0 &&
+        integer_in(row, "used") >= most)
+      add("limit_reached", text_in(row, "name"), limit, fmt::format("it is {}", most));
   }
 
   void take_shovel(const json::object& row) {
-    const std::string state = text_arg(row, "state");
+    const std::string state = text_in(row, "state");
     if (state == "running") return;
-    add("shovel_" + state, text_arg(row, "vhost"), text_arg(row, "name"),
-        text_arg(row, "termination_reason"));
+    add("shovel_" + state, text_in(row, "vhost"), text_in(row, "name"),
+        text_in(row, "termination_reason"));
   }
 
   void take_link(const json::object& row) {
-    const std::string status = text_arg(row, "status"), error = text_arg(row, "error");
+    const std::string status = text_in(row, "status"), error = text_in(row, "error");
     if (status == "running") return;
-    add("federation_link_" + status, text_arg(row, "vhost"), text_arg(row, text_arg(row, "type")),
-        fmt::format("upstream '{}'{}{}", text_arg(row, "upstream"), error.empty() ? "" : ": ",
+    add("federation_link_" + status, text_in(row, "vhost"), text_in(row, text_in(row, "type")),
+        fmt::format("upstream '{}'{}{}", text_in(row, "upstream"), error.empty() ? "" : ": ",
                     error));
   }
 

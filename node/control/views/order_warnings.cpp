@@ -4,8 +4,8 @@
 
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
-#include "cluster/transport/calls/call_args.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/runtime/own_call.h"
 #include "node/stats/key_reasons.h"
@@ -35,9 +35,7 @@ void find_order_warnings(const AdminCall& call, const std::string& pattern,
         if (rows == nullptr) return done({});
         std::vector<std::string> warnings;
         for (const boost::json::value& row : rows->as_array()) {
-          const auto text = [&row](const char* key) {
-            return transport::text_arg(row.as_object(), key);
-          };
+          const auto text = [&row](const char* key) { return text_in(row.as_object(), key); };
           if (text("kind") == kUnorderedConsumerKind && !text("name").empty() &&
               call.broker().access().patterns().matches(pattern, text("name")))
             warnings.push_back(

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/control/cluster_listing.h"
 
 namespace warren::server {
@@ -31,7 +31,7 @@ class NewestRows final : public RowMerger {
   using RowMerger::RowMerger;
 
   bool add(const json::object& row) override {
-    rows_.emplace(transport::number_arg(row, "time", 0), row);
+    rows_.emplace(integer_in(row, "time"), row);
     if (rows_.size() > limit_) rows_.erase(std::prev(rows_.end()));
     return true;
   }

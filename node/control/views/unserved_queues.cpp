@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_values.h"
 #include "node/control/row_mergers.h"
@@ -76,9 +77,9 @@ class EstimatingSink final : public transport::CallSink {
   explicit EstimatingSink(AdminCall call) : call_(std::move(call)) {}
 
   bool row(const json::object& row) override {
-    if (transport::text_arg(row, "counts") != "unknown") return call_.sink->row(row);
-    if (const auto* def = call_.broker().catalogue().find_queue(transport::text_arg(row, "vhost"),
-                                                                transport::text_arg(row, "name")))
+    if (text_in(row, "counts") != "unknown") return call_.sink->row(row);
+    if (const auto* def =
+            call_.broker().catalogue().find_queue(text_in(row, "vhost"), text_in(row, "name")))
       held_.push_back(def->uid);
     return true;
   }

@@ -6,6 +6,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/backup/json_fields.h"
 
 namespace warren::ctl {
@@ -112,14 +113,14 @@ Result<ClusterCatalogue> ClusterLink::catalogue(const std::string& restore) {
   auto answer = call("backup_catalogue", {{"restore", restore}});
   if (!answer) return answer.error();
   ClusterCatalogue catalogue;
-  for (const json::value& row : backup::list_field(*answer, "queues")) {
+  for (const json::value& row : array_in(*answer, "queues")) {
     std::string type = backup::text_field(row, "type");
     const backup::QueueName name{backup::text_field(row, "vhost"), backup::text_field(row, "name"),
                                  type == "delayed"};
-    catalogue.queues[name] = {backup::number_field(row, "uid"), std::move(type)};
+    catalogue.queues[name] = {number_in(row, "uid"), std::move(type)};
   }
   members_.clear();
-  for (const json::value& node : backup::list_field(*answer, "nodes"))
+  for (const json::value& node : array_in(*answer, "nodes"))
     if (node.is_string()) members_.emplace_back(node.get_string());
   if (members_.empty()) members_.push_back(node_);
   if (answer->is_object()) answer->get_object().erase("queues");
@@ -129,7 +130,7 @@ Result<ClusterCatalogue> ClusterLink::catalogue(const std::string& restore) {
 
 std::optional<Error> item_error(const json::value& item) {
   if (!item.is_object()) return make_error(Errc::internal, "the node's answer is not complete");
-  const json::string* name = backup::field(item, "error").if_string();
+  const json::string* name = value_in(item, "error").if_string();
   if (name == nullptr) return std::nullopt;
   Error error{Errc::internal, backup::text_field(item, "text")};
   for (int code = 1; code <= static_cast<int>(Errc::internal); ++code)

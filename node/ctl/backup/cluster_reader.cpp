@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/backup/forwarding.h"
 #include "node/backup/json_fields.h"
@@ -51,7 +52,7 @@ Result<> ClusterReader::run(const std::string& id, const ClusterCatalogue& catal
   const SteadyTime began = SteadyTime::clock::now();
   const backup::BackupHeader header{
       .id = id,
-      .began_ms = backup::number_field(catalogue.facts, "now_ms"),
+      .began_ms = number_in(catalogue.facts, "now_ms"),
       .cluster_name = backup::text_field(catalogue.facts, "cluster_name"),
       .product_version = backup::text_field(catalogue.facts, "product_version"),
       .vhost = options_.selection.vhost(),
@@ -123,18 +124,16 @@ void ClusterReader::look_at_sizes() {
   const auto listed = link_.try_call("list_contents", {});
   if (!listed) return;
   std::map<std::uint64_t, const json::value*> rows;
-  for (const json::value& row : backup::list_field(*listed, "queues"))
-    rows[backup::number_field(row, "uid")] = &row;
+  for (const json::value& row : array_in(*listed, "queues")) rows[number_in(row, "uid")] = &row;
   for (auto& [name, queue] : queues_) {
     const auto found = rows.find(queue.uid);
     if (found == rows.end()) continue;
     const json::value& row = *found->second;
-    const std::uint64_t messages = backup::number_field(row, "messages");
+    const std::uint64_t messages = number_in(row, "messages");
     expected_messages_ += messages;
-    queue.large =
-        messages > kLargeQueueMessages || backup::number_field(row, "bytes") > kLargeQueueBytes;
+    queue.large = messages > kLargeQueueMessages || number_in(row, "bytes") > kLargeQueueBytes;
     if (!queue.large) continue;
-    for (const json::value& node : backup::list_field(row, "followers"))
+    for (const json::value& node : array_in(row, "followers"))
       if (node.is_string() && (queue.follower.empty() || node.get_string() == link_.answered_by()))
         queue.follower = node.get_string();
   }
@@ -178,11 +177,11 @@ Result<json::value> ClusterReader::ask_for(const std::vector<Visit>& visits) {
                    {{"queues", std::move(items)}, {"max_bytes", kReadBytes}, {"routes", true}},
                    visits.front().queue->follower);
     if (!answer || catch_up) return answer;
-    const json::array& results = backup::list_field(*answer, "queues");
+    const json::array& results = array_in(*answer, "queues");
     bool behind = false;
     for (std::size_t i = 0; i < std::min(visits.size(), results.size()); ++i)
-      behind |= !item_error(results[i]) && !backup::flag_field(results[i], "more") &&
-                backup::number_field(results[i], "end") < visits[i].until;
+      behind |= !item_error(results[i]) && !flag_in(results[i], "more") &&
+                number_in(results[i], "end") < visits[i].until;
     if (!behind) return answer;
   }
 }
@@ -191,10 +190,10 @@ Result<> ClusterReader::read(std::vector<Visit>& visits) {
   for (Patience waiting = link_.patience(patience_ms_); !visits.empty();) {
     const auto answer = ask_for(visits);
     if (!answer) return answer.error();
-    const json::array& items = backup::list_field(*answer, "queues");
+    const json::array& items = array_in(*answer, "queues");
     if (items.size() != visits.size())
       return make_error(Errc::internal, "the node's answer to read_contents is not complete");
-    const json::string* raw = backup::field(*answer, transport::kRawBytesKey).if_string();
+    const json::string* raw = value_in(*answer, transport::kRawBytesKey).if_string();
     std::string_view bytes = raw != nullptr ? std::string_view(*raw) : std::string_view();
     const bool paced = order_.visits(visits.front().queue->saved.id) < kPacedVisits;
     std::vector<std::pair<Visit*, Error>> failed;
@@ -203,7 +202,7 @@ Result<> ClusterReader::read(std::vector<Visit>& visits) {
         failed.emplace_back(&visits[i], std::move(*error));
         continue;
       }
-      const std::string_view own = bytes.substr(0, backup::number_field(items[i], "size"));
+      const std::string_view own = bytes.substr(0, number_in(items[i], "size"));
       bytes.remove_prefix(own.size());
       if (auto taken = take(visits[i], items[i], own); !taken) return taken;
     }
@@ -223,8 +222,8 @@ Result<> ClusterReader::read(std::vector<Visit>& visits) {
 
 Result<> ClusterReader::take(Visit& visit, const json::value& item, std::string_view bytes) {
   Queue& queue = *visit.queue;
-  const bool more = backup::flag_field(item, "more");
-  if (visit.until == 0 && backup::flag_field(item, "migrating"))
+  const bool more = flag_in(item, "more");
+  if (visit.until == 0 && flag_in(item, "migrating"))
     writer_.mark_incomplete(queue.number.value_or(0),
                             "its newest messages wait for the old broker of a migration");
   if (!bytes.empty()) {
@@ -233,14 +232,14 @@ Result<> ClusterReader::take(Visit& visit, const json::value& item, std::string_
     if (auto added = writer_.add_messages(queue.number.value_or(0), *slice); !added) return added;
     visit.has_routes |= !slice->routes.empty();
     if (visit.until == 0 && slice->stretches.empty() && more) return {};  // it has not had its turn
-    if (visit.until == 0) visit.until = backup::number_field(item, "end");
+    if (visit.until == 0) visit.until = number_in(item, "end");
     for (const auto& run : slice->stretches) {
       const std::uint64_t first = std::max(run.first, queue.visited_end);
       const std::uint64_t end = std::min(run.first + run.count, visit.until);
       if (first < end) visit.messages += end - first;
     }
   } else if (visit.until == 0 && !more) {
-    visit.until = backup::number_field(item, "end");
+    visit.until = number_in(item, "end");
   }
   if (more && (visit.until == 0 || next_of(queue) < visit.until)) return {};
   visit.done = true;

@@ -44,7 +44,7 @@ Result<> check_can_restore(const json::value& facts) {
   if (std::string why = backup::text_field(facts, "restore_refusal"); !why.empty())
     return make_error(Errc::unavailable, std::move(why));
   for (const char* fact : {"inert_queues", "restore_marks", "copied_routes"})
-    if (!backup::flag_field(facts, fact))
+    if (!flag_in(facts, fact))
       return make_error(Errc::conflict,
                         "a restore needs feature flags that the cluster has not enabled; run "
                         "'rabbitmqctl enable_feature_flag all'");
@@ -144,7 +144,7 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   if (auto able = check_can_restore(catalogue->facts); !able) return able;
   run_ = backup::text_field(catalogue->facts, "run");
   resumed_ = !run_.empty() && !invocation_.flag("start_over");
-  now_ms_ = backup::number_field(catalogue->facts, "now_ms");
+  now_ms_ = number_in(catalogue->facts, "now_ms");
   continues_ = resumed_ && is_recent_run(run_, now_ms_);
   if (!resumed_) run_ = fmt::format("{}-{}", now_ms_, backup::new_backup_id());
   if (auto found = find_targets(*catalogue); !found) return found;
@@ -196,7 +196,7 @@ Result<> Restore::foresee(const json::value& live, const ClusterCatalogue& catal
   std::set<backup::QueueName> stores = catalogue.exchange_stores();
   for (const Queue& queue : queues_)
     if (queue.target.name.delayed) stores.insert(queue.target.name);
-  forecast_.set_definitions(live, plan_.definitions, backup::list_field(changes_, "limits"),
+  forecast_.set_definitions(live, plan_.definitions, array_in(changes_, "limits"),
                             std::move(stores));
   const std::vector<RestoreForecast::Load> loads = forecast_loads();
   if (auto counted = forecast_.count(loads, file, frames, now_ms_); !counted) return counted;
@@ -259,11 +259,11 @@ Result<json::value> Restore::import(const json::value& definitions, bool dry_run
   args["packed_definitions"] = transport::pack_text(text);
   auto result = link_.call("import_definitions", args, {}, kDefinitionsMs);
   if (!result) return result;
-  if (dry_run && !backup::flag_field(*result, "ok"))
+  if (dry_run && !flag_in(*result, "ok"))
     return make_error(Errc::conflict, "the definitions of the backup cannot be imported: " +
                                           backup::text_field(*result, "fault"));
   if (dry_run && !invocation_.flag("dry_run")) return result;  // The import repeats the warnings.
-  for (const json::value& warning : backup::list_field(*result, "warnings"))
+  for (const json::value& warning : array_in(*result, "warnings"))
     if (warning.is_string())
       context_.world.err << "Warning: " << std::string_view(warning.get_string()) << "\n";
   return result;
@@ -305,8 +305,8 @@ Result<> Restore::preview() {
   if (invocation_.machine() || invocation_.globals.silent) return refusals();
   std::ostream& out = context_.world.out;
   forecast_.print(out, true);
-  const json::array& listed = backup::list_field(changes_, "changes");
-  const std::uint64_t total = backup::number_field(changes_, "total");
+  const json::array& listed = array_in(changes_, "changes");
+  const std::uint64_t total = number_in(changes_, "total");
   out << fmt::format("Definitions: {}\n", count_text(total + plan_.shovels.size(), "change"));
   for (const json::value& change : listed) {
     const std::string vhost = backup::text_field(change, "vhost");

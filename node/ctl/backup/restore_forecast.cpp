@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "node/backup/json_fields.h"
 #include "node/backup/message_section.h"
@@ -64,7 +65,7 @@ void RestoreForecast::set_definitions(const json::value& live, const json::value
   for (const char* list : {"queues", "exchanges", "bindings", "policies", "parameters"}) {
     json::array& items = both[list].emplace_array();
     for (const json::value* document : {&imported, &live})
-      for (const json::value& item : backup::list_field(*document, list))
+      for (const json::value& item : array_in(*document, list))
         if (const std::string component = backup::text_field(item, "component");
             component.empty() || component == "operator_policy")
           items.push_back(item);
@@ -118,10 +119,10 @@ Result<RestoreForecast::Readings> RestoreForecast::read_queues(
       if (!waiting.retry(listed.error())) return listed.error();
     }
     for (const json::value& row : rows)
-      if (backup::field(row, "messages").is_number() &&
-          backup::text_field(row, "state") != "down" && backup::text_field(row, "counts").empty())
-        readings[{vhost, backup::text_field(row, "name")}] = {
-            backup::number_field(row, "messages"), backup::number_field(row, "message_bytes")};
+      if (value_in(row, "messages").is_number() && backup::text_field(row, "state") != "down" &&
+          backup::text_field(row, "counts").empty())
+        readings[{vhost, backup::text_field(row, "name")}] = {number_in(row, "messages"),
+                                                              number_in(row, "message_bytes")};
   }
   return readings;
 }

@@ -166,8 +166,8 @@ Result<json::value> await_migration(Context& context, const Invocation& invocati
   for (Millis advanced_at = 0;; context.world.sleep_ms(kLookMs)) {
     auto status = link.call("migrate_status", {});
     if (!status || has_migration_ended(*status)) return status;
-    const std::int64_t left = number_at(*status, "left");
-    const bool is_held = !items_at(*status, "obstacles").empty();
+    const std::int64_t left = integer_in(*status, "left");
+    const bool is_held = !array_in(*status, "obstacles").empty();
     if (!is_held || left < least_left) advanced_at = progress.elapsed_ms();
     if (is_held && (flag_in(*status, "checked") || !text_at(*status, "error").empty()))
       least_left = std::min(least_left, left);
@@ -187,7 +187,7 @@ int follow_migration(Context& context, const Invocation& invocation, bool must_e
     show_migration_status(context.world.out, *status);
   if (has_migration_ended(*status)) return kExitOk;
   context.world.err << "The cluster goes on, and ends the migration when nothing is left.\n";
-  return must_end || items_at(*status, "obstacles").empty() || number_at(*status, "left") != 0 ||
+  return must_end || array_in(*status, "obstacles").empty() || integer_in(*status, "left") != 0 ||
                  !text_at(*status, "error").empty()
              ? kExitTempFail
              : kExitOk;
@@ -232,13 +232,13 @@ int run_migrate(Context& context, const Invocation& invocation) {
   const Outcome outcome = ask_method(
       context, invocation, name == "status" ? "migrate_status" : "migrate", std::move(args));
   if (outcome.exit != kExitOk) return outcome.exit;
-  if (const json::array& vhosts = items_at(outcome.result, "vhosts");
+  if (const json::array& vhosts = array_in(outcome.result, "vhosts");
       name == "status" && invocation.args.contains("vhost") &&
       (vhosts.size() != 1 || vhosts.front() != invocation.args.at("vhost")))
     context.world.err
         << "Warning: the status is that of the whole migration, so --vhost has no effect\n";
   if (name == "back" && invocation.globals.formatter.empty() &&
-      find_at(outcome.result, "source") != nullptr)
+      member_in(outcome.result, "source") != nullptr)
     show_return_plan(context.world.out, outcome.result);
   if (name == "finish" || name == "back")
     return follow_migration(context, invocation, name == "finish");

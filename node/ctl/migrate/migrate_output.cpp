@@ -34,7 +34,7 @@ void show_migration_rows(std::ostream& out, const json::array& rows, std::string
 
 void show_migrated_vhosts(std::ostream& out, const json::value& answer) {
   std::string names;
-  for (const json::value& vhost : items_at(answer, "vhosts"))
+  for (const json::value& vhost : array_in(answer, "vhosts"))
     names += (names.empty() ? "" : ", ") + one_line(plain_text(vhost));
   if (!names.empty()) out << "Virtual hosts: " << names << "\n";
 }
@@ -67,27 +67,27 @@ void show_migration_plan(std::ostream& out, const json::value& plan) {
                      number_in(plan, "messages"), size_text(number_in(plan, "needed_bytes")),
                      size_text(number_in(plan, "free_bytes")));
   show_migrated_vhosts(out, plan);
-  show_migration_rows(out, items_at(plan, "queues"), "vhost name type messages bytes consumers");
+  show_migration_rows(out, array_in(plan, "queues"), "vhost name type messages bytes consumers");
   show_sentences(out, "Problems that stop 'start' unless --force is given",
-                 items_at(plan, "blockers"));
-  show_sentences(out, "Conflicts, which are not copied", items_at(plan, "conflicts"));
-  show_sentences(out, "Data that cannot move", items_at(plan, "left_behind"));
-  show_sentences(out, "Routes that change", items_at(plan, "routes"));
+                 array_in(plan, "blockers"));
+  show_sentences(out, "Conflicts, which are not copied", array_in(plan, "conflicts"));
+  show_sentences(out, "Data that cannot move", array_in(plan, "left_behind"));
+  show_sentences(out, "Routes that change", array_in(plan, "routes"));
   show_sentences(out, "Exclusive rights that both brokers can grant at once",
-                 items_at(plan, "exclusive"));
-  show_sentences(out, "Differences", items_at(plan, "differences"));
+                 array_in(plan, "exclusive"));
+  show_sentences(out, "Differences", array_in(plan, "differences"));
   out << "\n";
 }
 
 void show_migration_mode(std::ostream& out, const json::value& plan) {
-  if (const json::value* gradual = find_at(plan, "gradual"); gradual && *gradual == true) {
+  if (const json::value* gradual = member_in(plan, "gradual"); gradual && *gradual == true) {
     out << "Each queue stays on the old broker until it has a consumer here, 'migrate move' names "
            "it, or 'migrate finish' runs.\n";
     return;
   }
   out << "Without --gradual, 'start' drains each queue of the old broker whenever it has no "
          "consumer there.\n";
-  show_sentences(out, "Queues that are drained at once", items_at(plan, "drained"));
+  show_sentences(out, "Queues that are drained at once", array_in(plan, "drained"));
   out << "\nRecommended: 'migrate start --gradual' leaves each queue in place until its consumers "
          "have moved.\n";
 }
@@ -97,9 +97,9 @@ void show_return_plan(std::ostream& out, const json::value& plan) {
                      text_at(plan, "source"), text_at(plan, "version"),
                      number_in(plan, "messages"));
   show_migrated_vhosts(out, plan);
-  show_migration_rows(out, items_at(plan, "queues"), "vhost name messages");
-  show_sentences(out, "Data that cannot move", items_at(plan, "left_behind"));
-  show_sentences(out, "Differences", items_at(plan, "differences"));
+  show_migration_rows(out, array_in(plan, "queues"), "vhost name messages");
+  show_sentences(out, "Data that cannot move", array_in(plan, "left_behind"));
+  show_sentences(out, "Differences", array_in(plan, "differences"));
   out << "\n";
 }
 
@@ -112,28 +112,28 @@ void show_migration_status(std::ostream& out, const json::value& status) {
                      text_at(status, "phase"), utc_text(number_in(status, "began_ms")),
                      migration_totals(status));
   show_migrated_vhosts(out, status);
-  if (const json::value* checked = find_at(status, "checked");
+  if (const json::value* checked = member_in(status, "checked");
       checked != nullptr && (*checked == false || !text_at(status, "error").empty()))
     out << "Not all queues have been counted yet.\n";
   if (const std::string error = text_at(status, "error"); !error.empty())
     out << "Error: " << error << "\n";
   const bool ended = has_migration_ended(status);
-  show_migration_rows(out, items_at(status, "queues"),
+  show_migration_rows(out, array_in(status, "queues"),
                       ended ? "vhost name type left moved returned duplicates"
                             : "vhost name type state left moved returned duplicates old_consumers",
                       number_in(status, "queue_count"));
   if (ended) {
-    show_sentences(out, "Started in this cluster", items_at(status, "bridges"));
-    show_sentences(out, "Differences in the definitions", items_at(status, "differences"),
+    show_sentences(out, "Started in this cluster", array_in(status, "bridges"));
+    show_sentences(out, "Differences in the definitions", array_in(status, "differences"),
                    "No difference in the definitions was found.");
-    show_sentences(out, "Left behind", items_at(status, "left_behind"), "Nothing was left behind.");
+    show_sentences(out, "Left behind", array_in(status, "left_behind"), "Nothing was left behind.");
   } else {
     out << fmt::format("\nClients of the old broker: {}\n", number_in(status, "client_count"));
-    show_migration_rows(out, items_at(status, "clients"), "connection name user vhost protocol",
+    show_migration_rows(out, array_in(status, "clients"), "connection name user vhost protocol",
                         number_in(status, "client_count"));
-    show_sentences(out, "Before the migration can end", items_at(status, "obstacles"));
+    show_sentences(out, "Before the migration can end", array_in(status, "obstacles"));
   }
-  show_sentences(out, "Warnings", items_at(status, "cautions"));
+  show_sentences(out, "Warnings", array_in(status, "cautions"));
 }
 
 }  // namespace warren::ctl

@@ -16,9 +16,6 @@ namespace json = boost::json;
 std::string text_at(const json::value& object, std::string_view key);
 /// For a value that stays data.
 std::string exact_text_at(const json::value& object, std::string_view key);
-std::int64_t number_at(const json::value& object, std::string_view key);
-const json::value* find_at(const json::value& object, std::string_view key);
-const json::array& items_at(const json::value& object, std::string_view key);
 /// "Memory alarm on node rabbit@n1"
 std::string alarm_line(const json::value& alarm);
 /// "[Node: x, interface: ]Interface: [::], port: 5672, protocol: amqp, purpose: AMQP 0-9-1"

@@ -82,7 +82,7 @@ Term listeners_term(const json::value& status) {
         all.push_back(Term::tuple({Term::atom("listener"), Term::atom(item.key()),
                                    Term::atom(text_at(listener, "protocol")),
                                    Term::string(text_at(listener, "interface")),
-                                   Term::number(std::to_string(number_at(listener, "port")))}));
+                                   Term::number(std::to_string(integer_in(listener, "port")))}));
       }
     }
     nodes.push_back(Term::pair(item.key(), Term::list(std::move(all))));
@@ -155,9 +155,9 @@ std::string each(const json::array& items) {
 std::string balancing_line(const json::value& summary) {
   std::string out = "Balancing:";
   if (text_at(summary, "paused") == "true") out += " Paused.";
-  if (const std::int64_t moves = number_at(summary, "moves_left"); moves != 0)
+  if (const std::int64_t moves = integer_in(summary, "moves_left"); moves != 0)
     out += fmt::format(" {} {} left.", moves, moves == 1 ? "move is" : "moves are");
-  for (const json::value& problem : items_at(summary, "problems")) out += " " + one_line(string_of(problem));
+  for (const json::value& problem : array_in(summary, "problems")) out += " " + one_line(string_of(problem));
   return out + " See 'rabbitmq-queues balancing_status'.\n";
 }
 
@@ -166,20 +166,20 @@ std::string basics(const json::value& status) {
   if (app_stopped(status))
     out += fmt::format("The broker on {} is stopped (start it with start_app)\n",
                        text_at(status, "asked_node"));
-  if (const json::value* lose = find_at(status, "can_lose")) {
+  if (const json::value* lose = member_in(status, "can_lose")) {
     // The verdict has the advice, which the text would repeat.
-    const std::string text = text_at(*lose, find_at(status, "verdict") != nullptr ? "summary" : "text");
+    const std::string text = text_at(*lose, member_in(status, "verdict") != nullptr ? "summary" : "text");
     out += "Fault tolerance: " +
            (text.empty() ? fmt::format("metadata can lose {} disc node(s), queues can lose {}",
-                                       number_at(*lose, "metadata"), number_at(*lose, "queues"))
+                                       integer_in(*lose, "metadata"), integer_in(*lose, "queues"))
                          : text) +
            "\n";
     if (const std::string zones = text_at(*lose, "zone_text"); !zones.empty())
       out += "Zone tolerance: " + zones + "\n";
   }
-  if (const json::value* recovery = find_at(status, "recovery"))
+  if (const json::value* recovery = member_in(status, "recovery"))
     out += "Recovery: " + text_at(*recovery, "text") + "\n";
-  if (const json::value* summary = find_at(status, "balancing")) out += balancing_line(*summary);
+  if (const json::value* summary = member_in(status, "balancing")) out += balancing_line(*summary);
   return out;
 }
 
@@ -215,7 +215,7 @@ std::string link_lines(const json::value& status) {
     for (const json::value& link : item.value().get_array()) {
       out += fmt::format("Link: {} to {}, state: {}", std::string_view(item.key()),
                          text_at(link, "peer"), text_at(link, "state"));
-      if (find_at(link, "encryption") != nullptr)
+      if (member_in(link, "encryption") != nullptr)
         out += fmt::format(", encryption: {}, queue traffic: {}", text_at(link, "encryption"),
                            text_at(link, "queue_traffic"));
       out += "\n";
@@ -245,27 +245,8 @@ std::string text_at(const json::value& object, std::string_view key) {
 }
 
 std::string exact_text_at(const json::value& object, std::string_view key) {
-  const json::value* value = find_at(object, key);
+  const json::value* value = member_in(object, key);
   return value == nullptr || value->is_null() ? std::string() : string_of(*value);
-}
-
-const json::array& items_at(const json::value& object, std::string_view key) {
-  static const json::array kNone;
-  const json::value* value = find_at(object, key);
-  return value != nullptr && value->is_array() ? value->get_array() : kNone;
-}
-
-std::int64_t number_at(const json::value& object, std::string_view key) {
-  const json::value* value = find_at(object, key);
-  if (value == nullptr) return 0;
-  if (value->is_int64()) return value->get_int64();
-  if (value->is_uint64()) return static_cast<std::int64_t>(value->get_uint64());
-  return value->is_double() ? static_cast<std::int64_t>(value->get_double()) : 0;
-}
-
-const json::value* find_at(const json::value& object, std::string_view key) {
-  const json::object* found = object.if_object();
-  return found == nullptr ? nullptr : found->if_contains(key);
 }
 
 std::string alarm_line(const json::value& alarm) {
@@ -279,7 +260,7 @@ std::string alarm_line(const json::value& alarm) {
 std::string listener_line(const json::value& listener, bool with_node) {
   return fmt::format("{}nterface: {}, port: {}, protocol: {}, purpose: {}",
                      with_node ? fmt::format("Node: {}, i", text_at(listener, "node")) : "I",
-                     text_at(listener, "interface"), number_at(listener, "port"),
+                     text_at(listener, "interface"), integer_in(listener, "port"),
                      text_at(listener, "protocol"), text_at(listener, "purpose"));
 }
 
@@ -291,10 +272,10 @@ Term cluster_status_term(const json::value& status, bool full) {
       Term::pair("cluster_name", Term::binary(exact_text_at(status, "cluster_name"))),
       partitions_term(status), alarms_term(status)};
   if (full) {
-    if (find_at(status, "listeners") != nullptr) parts.push_back(listeners_term(status));
-    if (find_at(status, "versions") != nullptr) parts.push_back(versions_term(status));
-    if (find_at(status, "maintenance_status") != nullptr) parts.push_back(maintenance_term(status));
-    if (find_at(status, "feature_flags") != nullptr) parts.push_back(flags_term(status));
+    if (member_in(status, "listeners") != nullptr) parts.push_back(listeners_term(status));
+    if (member_in(status, "versions") != nullptr) parts.push_back(versions_term(status));
+    if (member_in(status, "maintenance_status") != nullptr) parts.push_back(maintenance_term(status));
+    if (member_in(status, "feature_flags") != nullptr) parts.push_back(flags_term(status));
     if (const json::array zones = zones_in(status); !zones.empty()) parts.push_back(zones_term(zones));
   }
   return Term::list(std::move(parts));
@@ -324,8 +305,8 @@ std::string cluster_status_text(const json::value& status, bool bold) {
     sections.add("Zones", zone_lines(zones));
   if (const json::array& voters = array_in(status, "metadata_voters"); !voters.empty())
     sections.add("Metadata Voters", each(voters));
-  if (find_at(status, "versions") != nullptr) sections.add("Versions", version_lines(status));
-  if (find_at(status, "maintenance_status") != nullptr) {
+  if (member_in(status, "versions") != nullptr) sections.add("Versions", version_lines(status));
+  if (member_in(status, "maintenance_status") != nullptr) {
     std::string lines;
     for (const auto& item : object_in(status, "maintenance_status")) {
       lines += fmt::format("Node: {}, status: {}\n", std::string_view(item.key()),
@@ -336,11 +317,11 @@ std::string cluster_status_text(const json::value& status, bool bold) {
   std::string alarms;
   for (const json::value& alarm : array_in(status, "alarms")) alarms += alarm_line(alarm) + "\n";
   sections.add("Alarms", alarms);
-  if (find_at(status, "partitions") != nullptr)
+  if (member_in(status, "partitions") != nullptr)
     sections.add("Network Partitions", partition_lines(status));
   if (const std::string links = link_lines(status); !links.empty())
     sections.add("Links Between Nodes", links);
-  if (find_at(status, "listeners") != nullptr) {
+  if (member_in(status, "listeners") != nullptr) {
     std::string lines;
     for (const auto& item : object_in(status, "listeners")) {
       if (!item.value().is_array()) continue;
@@ -352,14 +333,14 @@ std::string cluster_status_text(const json::value& status, bool bold) {
     }
     sections.add("Listeners", lines);
   }
-  if (find_at(status, "feature_flags") != nullptr) {
+  if (member_in(status, "feature_flags") != nullptr) {
     std::string lines;
     for (const json::value& flag : array_in(status, "feature_flags")) {
       lines += fmt::format("Flag: {}, state: {}\n", text_at(flag, "name"), text_at(flag, "state"));
     }
     sections.add("Feature flags", lines);
   }
-  if (const json::value* verdict = find_at(status, "verdict")) sections.add("Verdict", verdict_text(*verdict));
+  if (const json::value* verdict = member_in(status, "verdict")) sections.add("Verdict", verdict_text(*verdict));
   out.pop_back();
   return out;
 }

@@ -31,10 +31,10 @@ bool has_figure_at(const json::value& status, std::string_view key) {
 std::string standby_lag_text(const json::value& status) {
   const bool has_copy = has_figure_at(status, "lag_seconds");
   const std::string age =
-      has_copy ? fmt::format("{:.1f} s", find_at(status, "lag_seconds")->to_number<double>())
+      has_copy ? fmt::format("{:.1f} s", member_in(status, "lag_seconds")->to_number<double>())
                : "no complete copy yet";
   if (has_figure_at(status, "lag_messages"))
-    return fmt::format("{}, {} messages", age, number_at(status, "lag_messages"));
+    return fmt::format("{}, {} messages", age, integer_in(status, "lag_messages"));
   return has_copy ? fmt::format("unknown (the copy is {} old)", age)
                   : fmt::format("unknown ({})", age);
 }
@@ -42,7 +42,7 @@ std::string standby_lag_text(const json::value& status) {
 /// Each address has a space in front.
 std::string standby_addresses_text(const json::value& status, std::string_view key) {
   std::string text;
-  for (const json::value& address : items_at(status, key))
+  for (const json::value& address : array_in(status, key))
     text += " " + std::string(address.as_string());
   return text;
 }
@@ -52,9 +52,9 @@ std::string standby_addresses_text(const json::value& status, std::string_view k
 void show_standbys_of_primary(std::ostream& out, const json::value& status) {
   if (!flag_in(status, "has_credential"))
     out << "Standbys: none; 'rabbitmqctl standby credential' lets another cluster follow\n";
-  else if (items_at(status, "standbys").empty())
+  else if (array_in(status, "standbys").empty())
     out << "Standbys: none is connected\n";
-  for (const json::value& one : items_at(status, "standbys"))
+  for (const json::value& one : array_in(status, "standbys"))
     out << fmt::format("Standby {}: {}, lag {}\n", text_at(one, "name"),
                        flag_in(one, "connected") ? "connected" : "not connected",
                        standby_lag_text(one));
@@ -68,43 +68,43 @@ std::string standby_side_text(const json::value& side) {
   constexpr double kGiB = 1 << 30;
   const auto names = [&side](std::string_view key) {
     std::string text;
-    for (const json::value& name : items_at(side, key))
+    for (const json::value& name : array_in(side, key))
       text += (text.empty() ? "" : ", ") + std::string(name.as_string());
     return text.empty() ? "none" : text;
   };
   const std::string level = text_at(side, "level");
   std::string text = fmt::format("    Level: {}\n", level.empty() ? "unknown" : level);
-  if (find_at(side, "plugins") == nullptr) return text;
+  if (member_in(side, "plugins") == nullptr) return text;
   return text +
          fmt::format(
              "    Plugins: {}\n    Listeners: {}\n"
              "    Room: {:.1f} GiB free on the fullest of {} disc nodes, {:.1f} GiB stored\n",
              names("plugins"), names("listeners"),
-             static_cast<double>(number_at(side, "free_bytes")) / kGiB,
-             number_at(side, "disc_nodes"),
-             static_cast<double>(number_at(side, "stored_bytes")) / kGiB);
+             static_cast<double>(integer_in(side, "free_bytes")) / kGiB,
+             integer_in(side, "disc_nodes"),
+             static_cast<double>(integer_in(side, "stored_bytes")) / kGiB);
 }
 
 void show_standby_fitness(std::ostream& out, const json::value& fitness) {
-  const json::value* fit = find_at(fitness, "fit");
+  const json::value* fit = member_in(fitness, "fit");
   const char* verdict = fit == nullptr || !fit->is_bool() ? "unknown" : *fit == true ? "yes" : "no";
   out << "Fit to take over: " << verdict << "\n";
   for (const char* key : {"problems", "unknown"})
-    for (const json::value& line : items_at(fitness, key))
+    for (const json::value& line : array_in(fitness, key))
       out << "  - " << std::string_view(line.as_string()) << "\n";
-  if (const json::value* own = find_at(fitness, "standby"))
+  if (const json::value* own = member_in(fitness, "standby"))
     out << "  This cluster:\n" << standby_side_text(*own);
-  if (const json::value* primary = find_at(fitness, "primary"))
+  if (const json::value* primary = member_in(fitness, "primary"))
     out << "  The primary:\n" << standby_side_text(*primary);
 }
 
 void show_standby_status(std::ostream& out, const json::value& status) {
   const std::string role = text_at(status, "role");
-  out << fmt::format("Role: {}\nEpoch: {}\n", role, number_at(status, "epoch"));
-  if (const std::int64_t port = number_at(status, "port"); port != 0)
+  out << fmt::format("Role: {}\nEpoch: {}\n", role, integer_in(status, "epoch"));
+  if (const std::int64_t port = integer_in(status, "port"); port != 0)
     out << "Port: " << port << "\n";
   const std::string addresses = standby_addresses_text(status, "addresses");
-  if (find_at(status, "primary") == nullptr)
+  if (member_in(status, "primary") == nullptr)
     show_standbys_of_primary(out, status);
   else
     out << fmt::format("Primary: {} at{}\n", text_at(status, "primary"), addresses);
@@ -112,13 +112,13 @@ void show_standby_status(std::ostream& out, const json::value& status) {
     if (const std::string members = standby_addresses_text(status, "members"); !members.empty())
       out << "Members of the primary:" << members << "\n";
     out << fmt::format("Link: {}\nLag: {}\n", text_at(status, "link"), standby_lag_text(status));
-    if (const std::int64_t complete = number_at(status, "complete_until_ms"); complete != 0)
+    if (const std::int64_t complete = integer_in(status, "complete_until_ms"); complete != 0)
       out << "Complete up to: " << standby_time_text(complete) << "\n";
-    out << "Queues: " << number_at(status, "queues");
+    out << "Queues: " << integer_in(status, "queues");
     if (has_figure_at(status, "queues_behind"))
-      out << fmt::format(", of which {} are behind", number_at(status, "queues_behind"));
+      out << fmt::format(", of which {} are behind", integer_in(status, "queues_behind"));
     out << "\n";
-    if (const json::value* fitness = find_at(status, "fitness"))
+    if (const json::value* fitness = member_in(status, "fitness"))
       show_standby_fitness(out, *fitness);
   }
   for (const char* key : {"error", "port_error"})
@@ -126,7 +126,7 @@ void show_standby_status(std::ostream& out, const json::value& status) {
       out << "Problem: " << why << "\n";
   if (role != "fenced") return;
   std::vector<std::string> primary;
-  for (const json::value& address : items_at(status, "addresses"))
+  for (const json::value& address : array_in(status, "addresses"))
     primary.emplace_back(address.as_string());
   out << "\nThis cluster serves no clients, and may hold messages that the new primary lacks. To "
          "save them and follow it:\n  rabbitmqctl backup create FILE\n  "
@@ -147,7 +147,7 @@ void show_standby_following(std::ostream& out, const json::value& result) {
 }
 
 void show_standby_completeness(std::ostream& out, const json::value& result) {
-  const std::int64_t complete = number_at(result, "complete_until_ms");
+  const std::int64_t complete = integer_in(result, "complete_until_ms");
   if (complete == 0) {
     out << fmt::format("It has no complete copy of '{}'.\n", text_at(result, "primary"));
     return;
@@ -155,7 +155,7 @@ void show_standby_completeness(std::ostream& out, const json::value& result) {
   out << fmt::format(
       "It is complete up to {} ({:.1f} s ago). Later messages of '{}' may be missing.\n",
       standby_time_text(complete),
-      static_cast<double>(number_at(result, "now_ms") - complete) / 1000,
+      static_cast<double>(integer_in(result, "now_ms") - complete) / 1000,
       text_at(result, "primary"));
 }
 
@@ -176,7 +176,7 @@ void show_standby_switched(std::ostream& out, const json::value& result) {
       "The new standby copies all queues again; 'rabbitmqctl standby wait' there returns when it "
       "is "
       "complete.\n",
-      text_at(result, "primary"), static_cast<double>(number_at(result, "pause_ms")) / 1000);
+      text_at(result, "primary"), static_cast<double>(integer_in(result, "pause_ms")) / 1000);
 }
 
 void show_standby_caught_up(std::ostream& out, const json::value& status) {
@@ -236,10 +236,10 @@ Outcome await_standby(Context& context, const Invocation& invocation, Millis lim
     };
     if (const std::string role = text_at(status.result, "role"); role != "standby")
       return failed(Errc::conflict, "this cluster is not a standby; its role is " + role);
-    const std::int64_t now = number_at(status.result, "now_ms");
+    const std::int64_t now = integer_in(status.result, "now_ms");
     if (began == 0) began = told = now;
-    const json::value* lag = find_at(status.result, "lag_seconds");
-    if (max_lag == nullptr ? number_at(status.result, "equal_until_ms") > began
+    const json::value* lag = member_in(status.result, "lag_seconds");
+    if (max_lag == nullptr ? integer_in(status.result, "equal_until_ms") > began
                            : lag != nullptr && lag->is_number() &&
                                  lag->to_number<double>() <= max_lag->to_number<double>())
       return status;

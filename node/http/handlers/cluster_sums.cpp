@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "node/control/admin_values.h"
 #include "node/control/await_leaders.h"
 #include "node/runtime/recovery_progress.h"
@@ -44,7 +45,7 @@ Track::Samples summed_samples(const std::vector<const Track*>& tracks, std::size
 /// Replaces the samples that the nodes gave with those of the cluster's history.
 void put_history(VhostTotals& totals, const std::vector<const Track*>& tracks,
                  const server::SampledTimes& times, const json::object& args) {
-  const auto end_s = static_cast<std::int64_t>(number_at(args, "samples_end"));
+  const auto end_s = static_cast<std::int64_t>(number_in(args, "samples_end"));
   const auto lengths = server::sample_range(args, "lengths");
   for (const auto& column : server::TotalColumns::lengths) {
     double rate = 0;
@@ -73,14 +74,14 @@ void read_reports(server::UncountedQueues::Reports& reports, const json::array& 
   std::uint64_t age_ms = 0;
   for (const json::value& node : nodes) {
     if (!node.is_object()) continue;
-    const std::string name(text_at(node.get_object(), "name"));
+    const std::string name(text_view_in(node.get_object(), "name"));
     const auto* totals = node.get_object().if_contains("totals");
     if (totals == nullptr || !totals->is_object()) {
       reports.absent.push_back(name);
       continue;
     }
     reports.views[name] = server::read_leader_view(totals->get_object());
-    age_ms = std::max(age_ms, number_at(totals->get_object(), "age_ms"));
+    age_ms = std::max(age_ms, number_in(totals->get_object(), "age_ms"));
   }
   reports.oldest_wall_ms -=
       static_cast<Millis>(std::min(age_ms, static_cast<std::uint64_t>(reports.oldest_wall_ms)));
@@ -173,7 +174,7 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
     const auto estimate = estimates_.find(vhost);
     if (estimate == estimates_.end()) continue;
     for (const char* key : {"messages", "messages_ready"})
-      out.lengths[key] = number_at(out.lengths, key) + estimate->second.messages;
+      out.lengths[key] = number_in(out.lengths, key) + estimate->second.messages;
     out.consumers += estimate->second.consumers;
   }
   if (!absent_.empty())
@@ -192,7 +193,7 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
   if (out.unavailable_queues == 0 && !moved) return out;
   out.is_exact = false;
   for (const auto& column : server::TotalColumns::lengths) {
-    if (number_at(out.lengths, column.name) == 0) out.lengths.erase(column.name);
+    if (number_in(out.lengths, column.name) == 0) out.lengths.erase(column.name);
     if (args_.contains("rates")) details_in(out.lengths, column.name).erase("rate");
   }
   return out;

@@ -1,6 +1,6 @@
 #include "node/http/handlers/dead_letters.h"
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/control/audited_call.h"
 #include "node/control/messages/send_back.h"
 #include "node/http/handlers/report_answer.h"
@@ -19,7 +19,7 @@ void send_back_messages(const CallRef& call) {
   args["vhost"] = call->at("vhost");
   args["name"] = call->at("name");
   auto sink = server::audited(call->node.log(), server::kSendBackMethod, args,
-                              report_answer(call, transport::flag_arg(args, "progress")));
+                              report_answer(call, flag_in(args, "progress")));
   server::send_back_dead_letters({call->node, &call->app(), std::move(args), std::move(sink)},
                                  call->user);
 }

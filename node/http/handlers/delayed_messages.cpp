@@ -2,7 +2,7 @@
 
 #include "base/json_text.h"
 #include "base/lenient_values.h"
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/clients/delay_rights.h"
 #include "node/clients/topic_rights.h"
 #include "node/control/admin.h"
@@ -38,7 +38,7 @@ void change_delayed_messages(const CallRef& call, const char* method) {
   if (!call->read_body(args)) return;
   args["vhost"] = call->at("vhost");
   args["name"] = call->at("name");
-  const auto sink = report_answer(call, transport::flag_arg(args, "progress"));
+  const auto sink = report_answer(call, flag_in(args, "progress"));
   server::handle_admin_call(call->node, method, std::move(args), sink);
 }
 
@@ -99,7 +99,7 @@ void plan_delayed_change(const CallRef& call, const PlanDone& done) {
   const bool is_all = !body.contains("message_ids");
   json::object args{{"vhost", call->at("vhost")},
                     {"name", call->at("name")},
-                    {"base64", transport::flag_arg(body, "base64")},
+                    {"base64", flag_in(body, "base64")},
                     {"limit", is_all ? 1 : kCountedMax}};
   if (!is_all) args["message_ids"] = body["message_ids"];
   Plan plan;

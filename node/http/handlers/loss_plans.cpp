@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/clients/rights.h"
 #include "node/http/handlers/cluster_sums.h"
 #include "node/http/handlers/handlers.h"
@@ -28,7 +29,7 @@ PlannedCount exact_count_in(const json::array& rows, std::string_view column) {
   if (row == nullptr || row->contains("counts")) return std::nullopt;
   const json::value* count = row->if_contains(column);
   if (count == nullptr || !count->is_number()) return std::nullopt;
-  return number_at(*row, column);
+  return number_in(*row, column);
 }
 
 void add_planned_count(Plan& plan, const std::string& kind, PlannedCount more) {
@@ -54,12 +55,13 @@ std::optional<Plan> begin_message_plan(const CallRef& call) {
 
 std::string describe_chosen_message(const std::string& id, const json::array& rows) {
   const json::object* row = rows.empty() ? nullptr : rows[0].if_object();
-  if (row == nullptr || text_at(*row, "id") != id)
+  if (row == nullptr || text_view_in(*row, "id") != id)
     return fmt::format("Message {} is no longer ready.", id);
-  return fmt::format(
-      "Message {} has the key '{}' and {} bytes: {}", id, text_at(*row, "routing_key"),
-      number_at(*row, "payload_bytes"),
-      text_at(*row, "payload_encoding") == "string" ? text_at(*row, "payload") : "(binary)");
+  return fmt::format("Message {} has the key '{}' and {} bytes: {}", id,
+                     text_view_in(*row, "routing_key"), number_in(*row, "payload_bytes"),
+                     text_view_in(*row, "payload_encoding") == "string"
+                         ? text_view_in(*row, "payload")
+                         : "(binary)");
 }
 
 /// Looks up one message after the other. The plan has one effect for each.
@@ -144,8 +146,9 @@ void plan_exchange_deletion(const CallRef& call, const PlanDone& done) {
   if (!permitted(call, access::Permission::configure, access::ResourceKind::exchange, name)) return;
   const auto bindings = std::make_shared<std::uint64_t>(0);
   const auto count = [bindings, name](const json::object& row) {
-    if (text_at(row, "source_name") == name || (text_at(row, "destination_kind") == "exchange" &&
-                                                text_at(row, "destination_name") == name))
+    if (text_view_in(row, "source_name") == name ||
+        (text_view_in(row, "destination_kind") == "exchange" &&
+         text_view_in(row, "destination_name") == name))
       ++*bindings;
   };
   call->each({"list_bindings", call->scope()}, count, [=] {
@@ -175,7 +178,7 @@ void plan_vhost_deletion(const CallRef& call, const PlanDone& done) {
     const bool is_known = totals.is_exact && totals.lengths.contains("messages");
     if (!vhost->queues.empty())
       plan.counts["messages"] =
-          is_known ? PlannedCount(number_at(totals.lengths, "messages")) : std::nullopt;
+          is_known ? PlannedCount(number_in(totals.lengths, "messages")) : std::nullopt;
     plan.effects.emplace_back(
         "Its exchanges, delayed messages, policies, shovels and permissions are deleted too.");
     done(plan);
@@ -189,7 +192,7 @@ void plan_closing(const CallRef& call, const PlanDone& done) {
   call->each(
       {"list_connections", args},
       [connections, user = call->at("user")](const json::object& row) {
-        if (text_at(row, "user") == user) ++*connections;
+        if (text_view_in(row, "user") == user) ++*connections;
       },
       [connections, done] {
         Plan plan;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -74,7 +75,7 @@ std::optional<PermissionCopy> requested_permission_copy(const CallRef& call) {
   boost::json::object body;
   if (!call->read_body(body)) return std::nullopt;
   const metadata::Catalogue& catalogue = call->broker().catalogue();
-  const std::string source(text_at(body, "from"));
+  const std::string source(text_view_in(body, "from"));
   if (catalogue.find_user(call->at("user")) == nullptr)
     call->not_found();
   else if (catalogue.find_user(source) == nullptr)

@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/broker/alteration/alter_queue.h"
 #include "node/clients/rights.h"
 #include "node/config/protection_settings.h"
@@ -22,12 +22,12 @@ void answer_alteration(const CallRef& call, const Call::Outcome& outcome, bool d
     return call->fail(409, "conflict", outcome.error->text);
   if (outcome.error) return call->fail(*outcome.error);
   const json::object& report = outcome.result.as_object();
-  const std::string verdict = transport::text_arg(report, "verdict");
+  const std::string verdict = text_in(report, "verdict");
   if (dry_run || verdict == "altered" || verdict == "unchanged") return call->ok(report);
-  std::string reason = transport::text_arg(report, "reason");
+  std::string reason = text_in(report, "reason");
   for (const json::value& risk : report.at("risks").as_array())
     reason.append(" ").append(std::string_view(risk.as_string()));
-  if (report.contains("other_way")) reason += " " + transport::text_arg(report, "other_way");
+  if (report.contains("other_way")) reason += " " + text_in(report, "other_way");
   call->fail(verdict == "needs_force" ? 409 : 400, verdict, reason);
 }
 
@@ -88,8 +88,9 @@ json::array basis_of_alteration(const CallRef& call, const broker::Alteration& r
 void alter_queue(const CallRef& call) {
   if (const auto args = admitted_alteration(call))
     call->attempt("alter_queue", *args,
-                  [call, dry_run = transport::flag_arg(*args, "dry_run")](
-                      const Call::Outcome& outcome) { answer_alteration(call, outcome, dry_run); });
+                  [call, dry_run = flag_in(*args, "dry_run")](const Call::Outcome& outcome) {
+                    answer_alteration(call, outcome, dry_run);
+                  });
 }
 
 void plan_queue_alteration(const CallRef& call, const PlanDone& done) {

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/walk.h"
 #include "node/control/admin.h"
 #include "node/control/await_leaders.h"
@@ -143,7 +144,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   }
 
   void take_key(const json::object& row) {
-    rank_once(row.if_contains("key"), text_at(row, "vhost"), text_at(row, "name"));
+    rank_once(row.if_contains("key"), text_view_in(row, "vhost"), text_view_in(row, "name"));
   }
 
   /// A queue whose leader changes meanwhile is named by two members, or also as leaderless.
@@ -262,7 +263,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   }
 
   void take_row(const json::object& row) {
-    rows_[{std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))}] = row;
+    rows_[{text_in(row, "vhost"), text_in(row, "name")}] = row;
   }
 
   json::object row_of(const metadata::QueueDef& def) {

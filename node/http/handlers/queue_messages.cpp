@@ -66,7 +66,7 @@ class MessageList : public std::enable_shared_from_this<MessageList> {
   void take_result(const json::object& result) {
     tally_.add(result);
     const json::value* until = result.if_contains("until");
-    if (until != nullptr && !text_at(args_, "text").empty()) args_["until"] = *until;
+    if (until != nullptr && !text_view_in(args_, "text").empty()) args_["until"] = *until;
   }
 
   Next write(std::string& out, const std::function<void()>& wake) {
@@ -129,8 +129,8 @@ class MessageMove : public std::enable_shared_from_this<MessageMove> {
     const auto* result = outcome.result.if_object();
     if (result == nullptr)
       return call_->fail(500, "internal_error", "the queue's node gave no answer");
-    moved_ += number_at(*result, "moved");
-    missing_ += number_at(*result, "missing");
+    moved_ += number_in(*result, "moved");
+    missing_ += number_in(*result, "missing");
     const auto* more = result->if_contains("more");
     is_uncertain_ |= result->contains("uncertain");
     if (more == nullptr || *more != true) {
@@ -138,10 +138,10 @@ class MessageMove : public std::enable_shared_from_this<MessageMove> {
       if (is_uncertain_) sums["uncertain"] = true;
       return call_->ok(sums);
     }
-    for (const char* key : {"from", "until"}) args_[key] = number_at(*result, key);
+    for (const char* key : {"from", "until"}) args_[key] = number_in(*result, key);
     if (auto* ids = args_.if_contains("ids")) {
       auto& left = ids->get_array();
-      const auto done = std::min<std::size_t>(number_at(*result, "at"), left.size());
+      const auto done = std::min<std::size_t>(number_in(*result, "at"), left.size());
       left.erase(left.begin(), left.begin() + done);
     }
     go_on();

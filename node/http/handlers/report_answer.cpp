@@ -1,7 +1,7 @@
 #include "node/http/handlers/report_answer.h"
 
 #include "base/json_text.h"
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/http/server/call.h"
 
 namespace warren::http {
@@ -20,7 +20,7 @@ class ReportAnswer final : public transport::CallSink {
   }
   void done(const json::value& result) override {
     json::object report = result.as_object();
-    const bool finished = transport::flag_arg(report, "finished");
+    const bool finished = flag_in(report, "finished");
     if (!finished) report["error"] = "interrupted";
     if (progress_) return write_line(report, true);
     Response response;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/handlers/permission_copy.h"
 #include "node/http/lists/rows.h"
@@ -29,7 +30,7 @@ void add_setting_change(Plan& plan, std::string_view subject, std::string_view b
 /// Tags are given as a list, or as a text with commas.
 std::string requested_tags(const json::object& body) {
   const json::value* tags = body.if_contains("tags");
-  if (tags == nullptr || !tags->is_array()) return std::string(text_at(body, "tags"));
+  if (tags == nullptr || !tags->is_array()) return text_in(body, "tags");
   std::vector<std::string_view> words;
   for (const json::value& tag : tags->get_array())
     if (tag.is_string()) words.emplace_back(tag.get_string());
@@ -40,7 +41,7 @@ void add_user_changes(const CallRef& call, const metadata::UserDef& user, const 
                       Plan& plan) {
   const bool is_own = user.name == call->user.name;
   const bool keeps_password =
-      !body.contains("password") && text_at(body, "password_hash") == user.password_hash;
+      !body.contains("password") && text_view_in(body, "password_hash") == user.password_hash;
   const std::string tags = plans_deletion(call) ? "" : requested_tags(body);
   if (plans_deletion(call)) {
     plan.effects.emplace_back("The user's permissions are deleted, and its connections closed.");
@@ -81,9 +82,9 @@ void plan_user(const CallRef& call, const PlanDone& done) {
 void plan_permission(const CallRef& call, const PlanDone& done) {
   json::object body;
   if (!call->read_body(body)) return;
-  const metadata::PermissionDef after{
-      call->at("user"), call->at("vhost"), std::string(text_at(body, "configure")),
-      std::string(text_at(body, "write")), std::string(text_at(body, "read"))};
+  const metadata::PermissionDef after{call->at("user"), call->at("vhost"),
+                                      text_in(body, "configure"), text_in(body, "write"),
+                                      text_in(body, "read")};
   done(permission_plan(call, call->broker().catalogue().find_permission(after.user, after.vhost),
                        after));
 }
@@ -93,8 +94,8 @@ void plan_topic_permission(const CallRef& call, const PlanDone& done) {
   if (!call->read_body(body)) return;
   const metadata::TopicPermissionDef after{
       call->at("user"), call->at("vhost"),
-      plans_deletion(call) ? call->at("exchange") : std::string(text_at(body, "exchange")),
-      std::string(text_at(body, "write")), std::string(text_at(body, "read"))};
+      plans_deletion(call) ? call->at("exchange") : text_in(body, "exchange"),
+      text_in(body, "write"), text_in(body, "read")};
   const metadata::Catalogue& catalogue = call->broker().catalogue();
   done(permission_plan(
       call, catalogue.find_topic_permission(after.user, after.vhost, after.exchange), after));
@@ -108,14 +109,15 @@ void plan_vhost(const CallRef& call, const PlanDone& done) {
     const metadata::VhostDef& def = vhost->def;
     plan.effects.push_back(fmt::format("The virtual host '{}' exists already.", def.name));
     if (body.contains("description"))
-      add_setting_change(plan, "Its description", def.description, text_at(body, "description"));
+      add_setting_change(plan, "Its description", def.description,
+                         text_view_in(body, "description"));
     if (body.contains("tags"))
       add_setting_change(plan, "Its tags", fmt::format("{}", fmt::join(def.tags, ",")),
                          requested_tags(body));
     for (const char* key : {"default_queue_type", "defaultqueuetype"})
       if (body.contains(key))
         add_setting_change(plan, "Its default queue type", def.default_queue_type,
-                           text_at(body, key));
+                           text_view_in(body, key));
   }
   done(plan);
 }
@@ -141,8 +143,8 @@ void plan_parameter(const CallRef& call, const PlanDone& done) {
   Plan plan;
   for (const json::value& row : call->rows("list_parameters", call->scope())) {
     const json::object& parameter = row.as_object();
-    if (text_at(parameter, "component") != call->at("component") ||
-        text_at(parameter, "name") != call->at("name"))
+    if (text_view_in(parameter, "component") != call->at("component") ||
+        text_view_in(parameter, "name") != call->at("name"))
       continue;
     plan.basis.push_back(row);
     plan.is_destructive = true;

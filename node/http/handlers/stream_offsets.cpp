@@ -27,33 +27,32 @@ struct StreamPositions {
   std::map<std::pair<std::string, std::string>, json::object*> subscriptions;
 
   void take(const json::object& row) {
-    if (text_at(row, "kind") == "range") {
+    if (text_view_in(row, "kind") == "range") {
       is_complete = true;
-      first_offset = number_at(row, "first_offset");
-      next_offset = number_at(row, "next_offset");
+      first_offset = number_in(row, "first_offset");
+      next_offset = number_in(row, "next_offset");
       return;
     }
     rows.emplace_back(row).erase("kind");
     if (flag_in(row, "stream_protocol"))
-      subscriptions[{std::string(text_at(row, "client")), std::string(text_at(row, "name"))}] =
-          &rows.back();
+      subscriptions[{text_in(row, "client"), text_in(row, "name")}] = &rows.back();
   }
 
   /// The stream protocol has no acknowledgements, and chunks may wait for credit on the client's
   /// node. Only that node knows what the client has got.
   void correct(const json::object& consumer) {
     const auto found = subscriptions.find(
-        {std::string(text_at(consumer, "connection_name")),
-         "stream.subid-" + std::to_string(number_at(consumer, "subscription_id"))});
+        {text_in(consumer, "connection_name"),
+         "stream.subid-" + std::to_string(number_in(consumer, "subscription_id"))});
     if (found == subscriptions.end()) return;
     json::object& row = *found->second;
-    if (number_at(consumer, "credits") != 0 && number_at(consumer, "offset_lag") == 0) return;
-    if (number_at(consumer, "messages_consumed") == 0) {
+    if (number_in(consumer, "credits") != 0 && number_in(consumer, "offset_lag") == 0) return;
+    if (number_in(consumer, "messages_consumed") == 0) {
       row["next_offset"] = nullptr;
       row["lag"] = nullptr;
       return;
     }
-    const std::uint64_t next = number_at(consumer, "offset") + 1;
+    const std::uint64_t next = number_in(consumer, "offset") + 1;
     row["next_offset"] = next;
     row["lag"] = next_offset - std::min(std::max(next, first_offset), next_offset);
   }

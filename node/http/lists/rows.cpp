@@ -47,21 +47,6 @@ void append(json::array& out, const json::array* more) {
 
 }  // namespace
 
-std::string_view text_at(const json::object& row, std::string_view column) {
-  const auto* value = row.if_contains(column);
-  return value != nullptr && value->is_string() ? std::string_view(value->get_string())
-                                                : std::string_view{};
-}
-
-std::uint64_t number_at(const json::object& row, std::string_view column) {
-  const auto* value = row.if_contains(column);
-  if (value == nullptr) return 0;
-  if (value->is_uint64()) return value->get_uint64();
-  return value->is_int64() && value->get_int64() > 0
-             ? static_cast<std::uint64_t>(value->get_int64())
-             : 0;
-}
-
 json::object connection_details(std::string_view connection) {
   // A shovel's connection within the node has no address, but typed clients require both fields.
   json::object out{{"name", connection}, {"peer_host", ""}, {"peer_port", 0}};
@@ -105,8 +90,8 @@ std::string time_text(std::uint64_t unix_ms) {
 
 json::object queue_json(json::object row) {
   open_table(row, "arguments");
-  if (text_at(row, "type") != "classic") row.erase("idle_since");  // as there
-  if (const std::uint64_t since = number_at(row, "idle_since"); since != 0)
+  if (text_view_in(row, "type") != "classic") row.erase("idle_since");  // as there
+  if (const std::uint64_t since = number_in(row, "idle_since"); since != 0)
     row["idle_since"] = time_text(since);
   if (json::array mirrors = nodes_of(row, "slave_pids"); !mirrors.empty()) {
     row["slave_nodes"] = std::move(mirrors);
@@ -117,7 +102,7 @@ json::object queue_json(json::object row) {
   never_is_absent(row);
   if (object_in(row, "effective_policy_definition").empty())
     row["effective_policy_definition"] = json::object{};
-  if (text_at(row, "type") == "quorum") {  // 3.10 has another name for it there
+  if (text_view_in(row, "type") == "quorum") {  // 3.10 has another name for it there
     json::value active = value_in(row, "single_active_consumer_tag");
     row["single_active_consumer_ctag"] = std::move(active);
   }
@@ -130,21 +115,21 @@ json::object queue_json(json::object row) {
 
 json::object connection_json(json::object row) {
   open_table(row, "client_properties");
-  if (text_at(row, "protocol") == "{0,9,1}") row["protocol"] = "AMQP 0-9-1";
-  if (text_at(row, "protocol") == "{1,0}") row["protocol"] = "AMQP 1-0";
+  if (text_view_in(row, "protocol") == "{0,9,1}") row["protocol"] = "AMQP 0-9-1";
+  if (text_view_in(row, "protocol") == "{1,0}") row["protocol"] = "AMQP 1-0";
   row["type"] = "network";
   json::value user = value_in(row, "user");
   row["user_who_performed_action"] = std::move(user);
   empty_is_null(row,
                 {"ssl_protocol", "ssl_key_exchange", "ssl_cipher", "ssl_hash", "peer_cert_subject",
                  "peer_cert_issuer", "peer_cert_validity", "wait_reason", "wait_text"});
-  if (text_at(row, "user_provided_name").empty()) row.erase("user_provided_name");
+  if (text_view_in(row, "user_provided_name").empty()) row.erase("user_provided_name");
   row.erase("pid");
   return row;
 }
 
 json::object channel_json(json::object row) {
-  row["connection_details"] = connection_details(connection_of(text_at(row, "name")));
+  row["connection_details"] = connection_details(connection_of(text_view_in(row, "name")));
   never_is_absent(row);
   json::value user = value_in(row, "user");
   row["user_who_performed_action"] = std::move(user);
@@ -167,16 +152,16 @@ std::int64_t channel_number(std::string_view channel) {
 }  // namespace
 
 json::object consumer_json(const json::object& row) {
-  const std::string_view channel_name = text_at(row, "channel_name");
+  const std::string_view channel_name = text_view_in(row, "channel_name");
   const std::string_view connection = connection_of(channel_name);
   json::object channel = connection_details(connection);
   channel["connection_name"] = connection;
   channel["name"] = channel_name;
   channel["number"] = channel_number(channel_name);
-  channel["node"] = text_at(row, "node");
-  channel["user"] = text_at(row, "user");
-  json::object out{{"queue", json::object{{"name", text_at(row, "queue_name")},
-                                          {"vhost", text_at(row, "vhost")}}},
+  channel["node"] = text_view_in(row, "node");
+  channel["user"] = text_view_in(row, "user");
+  json::object out{{"queue", json::object{{"name", text_view_in(row, "queue_name")},
+                                          {"vhost", text_view_in(row, "vhost")}}},
                    {"channel_details", std::move(channel)}};
   for (const char* column : {"consumer_tag", "ack_required", "prefetch_count", "active",
                              "activity_status", "exclusive", "consumer_timeout"})
@@ -189,7 +174,7 @@ void sort_rows(json::array& rows) {
   const auto key = [](const json::value& value) {
     const auto* row = value.if_object();
     return row == nullptr ? std::tuple<std::string_view, std::string_view>{}
-                          : std::tuple(text_at(*row, "vhost"), text_at(*row, "name"));
+                          : std::tuple(text_view_in(*row, "vhost"), text_view_in(*row, "name"));
   };
   std::stable_sort(rows.begin(), rows.end(),
                    [&key](const json::value& a, const json::value& b) { return key(a) < key(b); });
@@ -200,7 +185,7 @@ json::array nodes_json(json::array rows) {
   for (const auto& value : rows)
     if (const auto* row = value.if_object();
         row != nullptr && value_in(*row, "running") == json::value(true))
-      running.emplace(text_at(*row, "name"));
+      running.emplace(text_view_in(*row, "name"));
   json::array out;
   for (auto& value : rows) {
     if (!value.is_object()) continue;
@@ -236,13 +221,13 @@ json::object parts(const json::object& from, std::initializer_list<const char*> 
 }  // namespace
 
 void add_vhost(VhostTotals& to, const json::object& numbers) {
-  to.consumers += number_at(numbers, "consumers");
-  to.connections += number_at(numbers, "connections");
-  to.channels += number_at(numbers, "channels");
+  to.consumers += number_in(numbers, "consumers");
+  to.connections += number_in(numbers, "connections");
+  to.channels += number_in(numbers, "channels");
   json::object lengths = parts(numbers, {"messages", "messages_ready", "messages_unacknowledged"});
   if (!lengths.contains("messages"))
     lengths["messages"] =
-        number_at(numbers, "messages_ready") + number_at(numbers, "messages_unacknowledged");
+        number_in(numbers, "messages_ready") + number_in(numbers, "messages_unacknowledged");
   add_counters(to.lengths, lengths);
   add_counters(to.traffic, parts(numbers, {"recv_oct", "send_oct"}));
   add_counters(to.message_stats, object_in(numbers, "message_stats"));

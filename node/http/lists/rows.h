@@ -12,10 +12,6 @@
 
 namespace warren::http {
 
-/// A column as text or number; "" and 0 when it is none.
-std::string_view text_at(const boost::json::object& row, std::string_view column);
-std::uint64_t number_at(const boost::json::object& row, std::string_view column);
-
 /// {name, peer_host, peer_port} of a connection called "host:port -> host:port".
 boost::json::object connection_details(std::string_view connection);
 /// The name of a channel is that of its connection with " (n)" behind it.

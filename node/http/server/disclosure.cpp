@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/transport/calls/call_args.h"
+#include "base/plumbing/json_reader.h"
 #include "node/clients/topic_rights.h"
 #include "node/http/server/call.h"
 #include "node/message/mqtt_topic.h"
@@ -70,14 +70,13 @@ void Disclosure::filter(json::object& row) {
 }
 
 bool Disclosure::may_read(FieldSource source, const json::object& row, std::string_view value) {
-  using transport::text_arg;
   if (!call_->serving()) return false;
-  const bool is_own = text_arg(row, "user") == call_->user.name;
+  const bool is_own = text_in(row, "user") == call_->user.name;
   const bool sees_audit = call_->has_tag(Tag::administrator);
-  const std::string vhost = text_arg(row, "vhost", call_->at("vhost"));
+  const std::string vhost = text_in(row, "vhost", call_->at("vhost"));
   switch (source) {
     case FieldSource::routing_key:
-      return is_own || may_read_key(vhost, text_arg(row, "exchange"), value);
+      return is_own || may_read_key(vhost, text_in(row, "exchange"), value);
     case FieldSource::mqtt_topic:
       return may_read_key(vhost, call_->node.config().get_string("mqtt.exchange"),
                           ::warren::mqtt::to_routing_key(value));
@@ -85,12 +84,12 @@ bool Disclosure::may_read(FieldSource source, const json::object& row, std::stri
       return sees_audit || is_own ||
              is_granted(call_->broker().access().require(
                  call_->user, vhost, access::Permission::read, access::ResourceKind::queue,
-                 text_arg(row, "name")));
+                 text_in(row, "name")));
     case FieldSource::exchange_message:
       return sees_audit || is_own ||
-             (may_read_key(vhost, text_arg(row, "name"), "#") &&
+             (may_read_key(vhost, text_in(row, "name"), "#") &&
               is_granted(broker::may_read_all_topics(call_->broker(), call_->user, vhost,
-                                                     text_arg(row, "name"))));
+                                                     text_in(row, "name"))));
     case FieldSource::connection: return is_own || call_->has_tag(Tag::monitoring);
     case FieldSource::audit:
     case FieldSource::log_lines: return sees_audit;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 
 namespace warren::timeline {
@@ -13,7 +14,7 @@ constexpr std::size_t kExchangesAtOnce = 4;
 constexpr Millis kExchangeRetryMs = 1'000;
 
 Origin origin_in(const boost::json::object& message, std::string_view key) {
-  return static_cast<Origin>(transport::number_arg(message, key, 0));
+  return static_cast<Origin>(integer_in(message, key));
 }
 
 }  // namespace
@@ -77,9 +78,9 @@ void Exchange::take_reply(const std::string& name, const Result<boost::json::val
     member.is_called = false;
     if (message != nullptr) {
       member.origin = origin_in(*message, "origin");
-      member.progress = parse_progress(transport::text_arg(*message, "progress"));
+      member.progress = parse_progress(text_in(*message, "progress"));
       std::string nothing;
-      const bool has_more = transport::flag_arg(*message, "more");
+      const bool has_more = flag_in(*message, "more");
       if (has_more || links_.timeline.append_missing(member.progress, 0, nothing))
         member.is_due = true;
       if (has_more) member.waiters.insert(member.waiters.end(), waiters.begin(), waiters.end());
@@ -95,8 +96,8 @@ void Exchange::take_reply(const std::string& name, const Result<boost::json::val
 boost::json::object Exchange::answer(const boost::json::object& request) const {
   if (origin_in(request, "for_origin") == links_.self) accept_events(request);
   std::string events;
-  const bool has_more = links_.timeline.append_missing(
-      parse_progress(transport::text_arg(request, "progress")), kExchangeBytes, events);
+  const bool has_more = links_.timeline.append_missing(parse_progress(text_in(request, "progress")),
+                                                       kExchangeBytes, events);
   return {{"origin", static_cast<std::int64_t>(links_.self)},
           {"progress", progress_text(links_.timeline.progress())},
           {"more", has_more},
@@ -104,7 +105,7 @@ boost::json::object Exchange::answer(const boost::json::object& request) const {
 }
 
 void Exchange::accept_events(const boost::json::object& message) const {
-  const std::string events = transport::text_arg(message, transport::kRawBytesKey);
+  const std::string events = text_in(message, transport::kRawBytesKey);
   for (std::string_view left = events; !left.empty();)
     if (const EventRef event = take_event(left)) links_.accept(event);
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
 #include "node/backup/json_fields.h"
 #include "node/backup/selection.h"
 
@@ -62,7 +63,7 @@ TEST(RestorePlan, FederationStartsAfterTheMessagesAreLoaded) {
   backup.definitions.at("parameters").as_array().emplace_back(upstream);
   const RestorePlan plan = plan_restore(backup, {}, parse_object(kLiveShop)).value();
   EXPECT_EQ(plan.shovels.back(), upstream);
-  EXPECT_TRUE(list_field(plan.definitions, "parameters").empty());
+  EXPECT_TRUE(array_in(plan.definitions, "parameters").empty());
 }
 
 TEST(RestorePlan, OneQueueChangesNothingElseInALiveVhost) {
@@ -87,14 +88,14 @@ TEST(RestorePlan, ABackupOfOneQueueHasNoUsersAndNoOtherVhostsAndStillRestores) {
   const Selection selection = Selection::make({}, backup.header.queue_pattern).value();
   ASSERT_TRUE(selection.narrow_for_backup(backup.definitions, {}));
   for (const char* list : {"users", "permissions", "parameters", "global_parameters"})
-    EXPECT_TRUE(list_field(backup.definitions, list).empty()) << list;
-  EXPECT_EQ(list_field(backup.definitions, "vhosts").size(), 1U);
+    EXPECT_TRUE(array_in(backup.definitions, list).empty()) << list;
+  EXPECT_EQ(array_in(backup.definitions, "vhosts").size(), 1U);
 
   // The queue "late" was declared in the other vhost while the backup ran.
   const RestorePlan plan = plan_restore(backup, {}, parse_object("{}")).value();
   for (const auto& [list, count] :
        {std::pair{"vhosts", 2U}, {"queues", 2U}, {"policies", 1U}, {"bindings", 1U}})
-    EXPECT_EQ(list_field(plan.definitions, list).size(), count) << list;
+    EXPECT_EQ(array_in(plan.definitions, list).size(), count) << list;
 }
 
 TEST(RestorePlan, ASelectionThatDoesNotFitIsRefused) {

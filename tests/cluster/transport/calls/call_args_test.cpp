@@ -8,6 +8,8 @@
 #include <limits>
 #include <string>
 
+#include "base/plumbing/json_reader.h"
+
 namespace warren::transport {
 namespace {
 
@@ -21,12 +23,12 @@ TEST(CallArgs, ANumberOfAnyType) {
                           {"huge", std::numeric_limits<std::uint64_t>::max()},
                           {"real", 2.5},
                           {"text", "7"}};
-  EXPECT_EQ(number_arg(args, "int", 1), -5);
-  EXPECT_EQ(number_arg(args, "size", 1), 100) << "a node that asks itself makes no text of it";
-  EXPECT_EQ(number_arg(args, "huge", 1), kMost);
-  EXPECT_EQ(number_arg(args, "real", 1), 2);
-  EXPECT_EQ(number_arg(args, "text", 1), 1);
-  EXPECT_EQ(number_arg(args, "none", 1), 1);
+  EXPECT_EQ(integer_in(args, "int", 1), -5);
+  EXPECT_EQ(integer_in(args, "size", 1), 100) << "a node that asks itself makes no text of it";
+  EXPECT_EQ(integer_in(args, "huge", 1), kMost);
+  EXPECT_EQ(integer_in(args, "real", 1), 2);
+  EXPECT_EQ(integer_in(args, "text", 1), 1);
+  EXPECT_EQ(integer_in(args, "none", 1), 1);
 }
 
 TEST(CallArgs, RawBytesTravelAsTheyAre) {
