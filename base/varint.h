@@ -1,10 +1,11 @@
 #pragma once
-// Writes varints (unsigned LEB128): seven bits in each byte, the lowest first. Each format has its
-// own reader, because their limits and errors differ.
+// Writes and reads varints (unsigned LEB128): seven bits in each byte, the lowest first.
 
 #include <cstdint>
 #include <iterator>
 #include <string>
+
+#include "base/bytes.h"
 
 namespace warren {
 
@@ -18,6 +19,20 @@ template <std::output_iterator<char> Iterator>
 
 inline void put_varint(std::string& out, std::uint64_t value) {
   store_varint(std::back_inserter(out), value);
+}
+
+/// Past the end, or with more than 64 bits, `in` turns !ok() and 0 is given.
+inline std::uint64_t take_varint(ByteReader& in) {
+  std::uint64_t v = 0;
+  for (unsigned shift = 0; shift < 64; shift += 7) {
+    const std::uint8_t b = in.u8();
+    if (!in.ok()) return 0;
+    if (shift == 63 && b > 1) break;
+    v |= std::uint64_t{b & 0x7fu} << shift;
+    if ((b & 0x80) == 0) return v;
+  }
+  in.fail();
+  return 0;
 }
 
 }  // namespace warren

@@ -24,14 +24,8 @@ void put_slice_numbers(std::string& out, std::initializer_list<std::uint64_t> nu
 
 /// Reads a LEB128 number, and fails the reader unless it is below `limit`.
 std::uint64_t take_slice_number(ByteReader& in, std::uint64_t limit = kSlicePositionLimit) {
-  std::uint64_t number = 0;
-  for (unsigned shift = 0; shift < 56 && in.ok(); shift += 7) {
-    const std::uint8_t byte = in.u8();
-    number |= std::uint64_t{byte & 0x7fU} << shift;
-    if ((byte & 0x80) != 0) continue;
-    if (number < limit) return number;
-    break;
-  }
+  const std::uint64_t number = take_varint(in);
+  if (number < limit) return number;
   in.fail();
   return 0;
 }

@@ -8,12 +8,10 @@
 namespace warren::server {
 
 std::uint64_t Series::take(std::size_t& at) const {
-  std::uint64_t number = 0;
-  for (int shift = 0;; shift += 7) {
-    const auto byte = static_cast<unsigned char>(records_[at++]);
-    number |= std::uint64_t{byte & 0x7FU} << shift;
-    if (byte < 0x80) return number;
-  }
+  ByteReader in(std::string_view(records_).substr(at));
+  const std::uint64_t number = take_varint(in);
+  at = records_.size() - in.remaining();
+  return number;
 }
 
 Series::Record Series::head(std::size_t& at, Tick before) const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/varint.h"
 #include "storage/disc/batch_stamp.h"
 #include "storage/disc/log_files.h"
 #include "storage/disc/log_secret.h"
@@ -22,17 +23,6 @@ std::uint64_t little_endian_of(std::string_view bytes) {
   for (std::size_t i = bytes.size(); i-- > 0;)
     value = value << 8 | static_cast<unsigned char>(bytes[i]);
   return value;
-}
-
-std::uint32_t take_rocks_varint(ByteReader& in) {
-  std::uint32_t value = 0;
-  for (unsigned shift = 0; shift < 32; shift += 7) {
-    const std::uint8_t byte = in.u8();
-    value |= static_cast<std::uint32_t>(byte & 0x7f) << shift;
-    if (byte < 0x80) return value;
-  }
-  in.fail();
-  return 0;
 }
 
 /// The joined fragments of one batch.
@@ -89,13 +79,13 @@ std::optional<std::vector<BatchRow>> rows_of_batch(const FoundBatch& batch) {
     const std::uint8_t tag = in.u8();
     const bool has_family = tag == kFamilyErase || tag == kFamilyPut;
     if (!has_family && tag != kErase && tag != kPut && tag != kLogData) return std::nullopt;
-    const std::uint32_t family = has_family ? take_rocks_varint(in) : 0;
+    const std::uint64_t family = has_family ? take_varint(in) : 0;
     if (family > kBodies) return std::nullopt;
     LoggedRow row;
-    row.key = in.bytes(take_rocks_varint(in));
+    row.key = in.bytes(take_varint(in));
     if (tag == kLogData) continue;
     row.erase = tag == kErase || tag == kFamilyErase;
-    if (!row.erase) row.value = in.bytes(take_rocks_varint(in));
+    if (!row.erase) row.value = in.bytes(take_varint(in));
     row.sequence = sequence + seen++;
     if (family == 0) continue;  // the store's own rows
     row.space = family == kBodies ? Keyspace::log : static_cast<Keyspace>(family - 1);

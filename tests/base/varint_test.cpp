@@ -18,5 +18,24 @@ TEST(VarintTest, NumbersAreAppendedWithTheirLowestSevenBitsFirst) {
   EXPECT_EQ(appended(UINT64_MAX), "x" + std::string(9, '\xff') + "\x01");
 }
 
+TEST(VarintTest, NumbersAreReadBack) {
+  for (const std::uint64_t value : {std::uint64_t{0}, std::uint64_t{128}, UINT64_MAX}) {
+    std::string bytes;
+    put_varint(bytes, value);
+    ByteReader in(bytes);
+    EXPECT_EQ(take_varint(in), value);
+    EXPECT_TRUE(in.ok() && in.at_end());
+  }
+}
+
+TEST(VarintTest, ACutNumberOrOneOfMoreThan64BitsFailsTheReader) {
+  for (const std::string& bytes :
+       {std::string(), std::string("\x80"), std::string(9, '\xff') + "\x02"}) {
+    ByteReader in(bytes);
+    EXPECT_EQ(take_varint(in), 0U);
+    EXPECT_FALSE(in.ok());
+  }
+}
+
 }  // namespace
 }  // namespace warren

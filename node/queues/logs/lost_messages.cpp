@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/varint.h"
 #include "node/message/message.h"
 #include "node/queues/queue/log_codec.h"
-#include "node/queues/queue/varint.h"
 #include "node/queues/stream/follow_index.h"
 #include "node/queues/stream/stream_codec.h"
 
@@ -124,7 +124,7 @@ std::map<raft::Index, std::string> records_around_holes(std::span<const raft::In
             broker::codec::encode_remove(remove->why, 0, remove->ranges, remove->receipt);
     } else if (record_is(record->bytes, Kind::last_piece)) {
       ByteReader in(record->bytes.substr(2));
-      const raft::Index first = index - std::min(index, broker::take_varint(in));
+      const raft::Index first = index - std::min(index, take_varint(in));
       const auto hole = std::ranges::lower_bound(holes, first);
       if (hole == holes.end() || *hole > index) continue;
       for (raft::Index piece = *hole; piece <= index; ++piece) records[piece] = empty_record(false);

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/varint.h"
 #include "node/queues/queue/log_codec.h"
-#include "node/queues/queue/varint.h"
 
 namespace warren::queue_logs {
 
@@ -27,7 +27,7 @@ Error record_is_not_whole() {
 PiecewiseRead::PiecewiseRead(raft::Index index, raft::Slice last)
     : index_(index), last_(std::move(last)) {
   ByteReader in(last_.bytes.substr(kPieceHeadBytes));
-  const std::uint64_t pieces = broker::take_varint(in);
+  const std::uint64_t pieces = take_varint(in);
   if (!is_last_piece(last_) || !in.ok() || pieces >= index || pieces > kPiecesMax) return;
   pieces_left_ = pieces;
   last_.bytes = in.bytes(in.remaining());

@@ -3,20 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/varint.h"
+
 namespace warren::broker::pipe {
 
-std::uint64_t In::num() {
-  std::uint64_t v = 0;
-  for (unsigned shift = 0; shift < 64; shift += 7) {
-    const std::uint8_t b = in_.u8();
-    if (!in_.ok()) return 0;
-    if (shift == 63 && b > 1) break;
-    v |= std::uint64_t{b & 0x7fu} << shift;
-    if ((b & 0x80) == 0) return v;
-  }
-  in_.fail();
-  return 0;
-}
+std::uint64_t In::num() { return take_varint(in_); }
 
 // ---- frames ---------------------------------------------------------------------------------------
 

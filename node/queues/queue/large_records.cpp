@@ -6,9 +6,9 @@
 
 #include "base/bound.h"
 #include "base/bytes.h"
+#include "base/varint.h"
 #include "node/message/message.h"
 #include "node/queues/queue/log_codec.h"
-#include "node/queues/queue/varint.h"
 
 namespace warren::broker {
 

@@ -1,9 +1,9 @@
 #include "node/queues/queue/log_codec.h"
 
+#include "base/varint.h"
 #include "node/message/added_headers.h"
 #include "node/message/return_counts.h"
 #include "node/queues/queue/producers.h"
-#include "node/queues/queue/varint.h"
 
 namespace warren::broker::codec {
 namespace {

@@ -1,8 +1,8 @@
 #include "node/queues/queue/producers.h"
 
-#include "node/queues/queue/varint.h"
-
 #include <algorithm>
+
+#include "base/varint.h"
 
 namespace warren::broker {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "node/queues/queue/varint.h"
+#include "base/varint.h"
 
 namespace warren::broker {
 

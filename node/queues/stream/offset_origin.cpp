@@ -1,7 +1,7 @@
 #include "node/queues/stream/offset_origin.h"
 
+#include "base/varint.h"
 #include "node/queues/queue/log_codec.h"
-#include "node/queues/queue/varint.h"
 #include "node/queues/stream/stream_codec.h"
 
 namespace warren::broker {

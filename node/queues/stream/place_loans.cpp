@@ -1,6 +1,6 @@
 #include "node/queues/stream/place_loans.h"
 
-#include "node/queues/queue/varint.h"
+#include "base/varint.h"
 
 namespace warren::broker {
 

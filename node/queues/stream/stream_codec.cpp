@@ -2,8 +2,8 @@
 
 #include <initializer_list>
 
+#include "base/varint.h"
 #include "node/queues/queue/log_codec.h"
-#include "node/queues/queue/varint.h"
 #include "node/queues/stream/offset_origin.h"
 
 namespace warren::broker {

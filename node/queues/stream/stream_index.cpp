@@ -5,7 +5,7 @@
 #include <iterator>
 
 #include "base/assert.h"
-#include "node/queues/queue/varint.h"
+#include "base/varint.h"
 #include "node/queues/stream/follow_index.h"
 
 namespace warren::broker {

@@ -4,8 +4,8 @@
 #include <map>
 
 #include "base/crc32c.h"
+#include "base/varint.h"
 #include "node/message/group_key.h"
-#include "node/queues/queue/varint.h"
 
 namespace warren::broker {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/queues/queue/varint.h"
+#include "base/varint.h"
 
 namespace warren::broker {
 namespace {

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/queues/queue/varint.h"
+#include "base/varint.h"
 
 namespace warren::broker {
 namespace {

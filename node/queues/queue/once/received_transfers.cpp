@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "node/queues/queue/varint.h"
+#include "base/varint.h"
 
 namespace warren::broker {
 namespace {
