@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/stream_parser.hpp>
 #include <cctype>
+
+#include "base/json_limits.h"
 
 namespace warren {
 
@@ -140,5 +143,19 @@ std::string StrictJson::place_of_item(std::string_view list, std::size_t index) 
 }
 
 StrictJson strict_json(std::string_view text) { return LenientJsonReader(text).run(); }
+
+Result<boost::json::value> parse_lenient_json(std::string_view text, bool allows_invalid_utf8) {
+  boost::json::parse_options options = deep_json();
+  options.allow_invalid_utf8 = allows_invalid_utf8;
+  boost::json::stream_parser parser({}, options);
+  boost::system::error_code error;
+  const StrictJson strict = strict_json(text);
+  const std::size_t read = parser.write_some(strict.text.data(), strict.text.size(), error);
+  if (!error && read < strict.text.size()) error = boost::json::error::extra_data;
+  if (!error) parser.finish(error);
+  if (!error) return parser.release();
+  return make_error(Errc::invalid_argument,
+                    fmt::format("{}: {}", strict.place(read), error.message()));
+}
 
 }  // namespace warren

@@ -2,10 +2,13 @@
 // Converts hand-written JSON to strict JSON. It accepts what RabbitMQ's parsers tolerate in
 // definitions files. Pure.
 
+#include <boost/json/fwd.hpp>
 #include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/result.h"
 
 namespace warren {
 
@@ -25,5 +28,8 @@ struct StrictJson {
 /// commas. Escapes stray backslashes and control characters inside strings. Everything else is left
 /// for the parser to check.
 StrictJson strict_json(std::string_view text);
+
+/// Parses a text after strict_json(). Errors: invalid_argument, with the line and the column.
+Result<boost::json::value> parse_lenient_json(std::string_view text, bool allows_invalid_utf8);
 
 }  // namespace warren

@@ -2,6 +2,7 @@
 // Splits, trims and converts texts. Letters and white space are those of ASCII. Pure.
 
 #include <charconv>
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +18,10 @@ std::vector<std::string> split_words(std::string_view text, std::string_view sep
 std::string_view trim_ascii(std::string_view text);
 std::string to_lower(std::string_view text);
 std::string to_upper(std::string_view text);
+
+/// The fewest insertions, deletions, replacements and swaps of neighbours that turn one text into
+/// the other.
+std::size_t edit_distance(std::string_view a, std::string_view b);
 
 /// Reads a decimal number that fills the whole text and fits the type. It may begin with '-', but
 /// not with '+' or a space.

@@ -1,6 +1,7 @@
 #include "cluster/membership/feature_flags.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <iterator>
@@ -19,9 +20,7 @@ Flags without(const Flags& all, const Flags& these) {
 
 template <class Names>
 std::string listed(const Names& names) {
-  std::string out;
-  for (const auto& name : names) out += (out.empty() ? "" : ", ") + name;
-  return out;
+  return fmt::to_string(fmt::join(names, ", "));
 }
 
 const FeatureFlag* find(const Release& release, const std::string& name) {

@@ -21,18 +21,16 @@ constexpr std::string_view kNameless = "unknown";
 constexpr std::string_view kTagPrefix = "tag:";
 constexpr std::size_t kExpandedScopeMax = 2048;  // three names of 255 bytes, percent-encoded, fit
 
-std::string_view text_of(const json::string& text) { return {text.data(), text.size()}; }
-
 void add_words(std::string_view text, std::vector<std::string>& out) {
   for (std::string& word : split_words(text, " ")) out.push_back(std::move(word));
 }
 
 /// The texts of a list, or the words of a text; anything else holds none.
 void add_texts(const json::value& value, std::vector<std::string>& out) {
-  if (value.is_string()) return add_words(text_of(value.get_string()), out);
+  if (value.is_string()) return add_words(std::string_view(value.get_string()), out);
   if (!value.is_array()) return;
   for (const auto& one : value.get_array())
-    if (one.is_string()) out.emplace_back(text_of(one.get_string()));
+    if (one.is_string()) out.emplace_back(std::string_view(one.get_string()));
 }
 
 /// A claim by its name, or by names with dots between that lead into objects.
@@ -100,7 +98,7 @@ std::string user_of(const json::object& claims, const ResourceServer& server) {
   for (const auto& name : names) {
     const auto* found = find_claim(claims, name);
     if (found != nullptr && found->is_string() && !found->get_string().empty())
-      return std::string(text_of(found->get_string()));
+      return std::string(found->get_string());
   }
   return std::string(kNameless);
 }
@@ -236,7 +234,7 @@ Result<TokenLogin> TokenVerifier::read_claims(const json::object& claims, std::i
   const auto claim = [&](std::string_view name) -> std::optional<std::string_view> {
     const auto* found = name == "vhost" ? nullptr : claims.if_contains({name.data(), name.size()});
     if (found == nullptr || !found->is_string()) return std::nullopt;
-    return text_of(found->get_string());
+    return std::string_view(found->get_string());
   };
   for (const auto& full : scopes_of(claims, **server)) {
     if (!full.starts_with(prefix)) continue;

@@ -17,9 +17,7 @@ void commit_all(ClusterAccess& env, std::vector<metadata::Command> commands, Don
 }
 
 json::array to_json_array(const std::vector<std::string>& texts) {
-  json::array array;
-  for (const std::string& text : texts) array.emplace_back(text);
-  return array;
+  return json::array(texts.begin(), texts.end());
 }
 
 json::object failure_fields(const Error& error) {

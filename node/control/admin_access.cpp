@@ -1,5 +1,7 @@
 // Users, permissions, virtual hosts and their limits.
 
+#include <boost/json/value_from.hpp>
+
 #include "base/error_cause.h"
 #include "base/lenient_values.h"
 #include "base/plumbing/json_reader.h"
@@ -329,12 +331,6 @@ Result<std::map<std::string, std::int64_t>> limits_of(AdminCall& call, const cha
   return limits;
 }
 
-json::object limits_json(const std::map<std::string, std::int64_t>& limits) {
-  json::object out;
-  for (const auto& [name, limit] : limits) out[name] = limit;
-  return out;
-}
-
 void set_user_limits(AdminCall& call) {
   const auto* found = user_of(call);
   if (found == nullptr) return;
@@ -361,7 +357,7 @@ void list_user_limits(AdminCall& call) {
   if (!call.flag("global") && call.args.contains("username") && user_of(call) == nullptr) return;
   for (const auto& [name, user] : call.broker().catalogue().users()) {
     if (!call.flag("global") && name != call.text("username", name)) continue;
-    if (!user.limits.empty()) call.sink->row({{"user", name}, {"limits", limits_json(user.limits)}});
+    if (!user.limits.empty()) call.sink->row({{"user", name}, {"limits", json::value_from(user.limits)}});
   }
   done(call);
 }
@@ -381,7 +377,7 @@ void list_vhost_limits(AdminCall& call) {
     return call.sink->fail(Errc::not_found, fmt::format("Virtual host '{}' does not exist", call.vhost()), Cause::no_such_vhost);
   for (const auto& [name, vhost] : call.broker().catalogue().vhosts())
     if ((call.flag("global") || name == call.vhost()) && !vhost.def.limits.empty())
-      call.sink->row({{"vhost", name}, {"limits", limits_json(vhost.def.limits)}});
+      call.sink->row({{"vhost", name}, {"limits", json::value_from(vhost.def.limits)}});
   done(call);
 }
 

@@ -68,9 +68,7 @@ json::object event_json(std::string_view key, const FieldTable& data) {
 }
 
 json::array strings_json(const std::vector<std::string>& items) {
-  json::array out;
-  for (const auto& item : items) out.push_back(json::string(item));
-  return out;
+  return json::array(items.begin(), items.end());
 }
 
 std::string pid_text(const Node& node, std::uint64_t local) {

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <boost/json/serialize.hpp>
+#include <boost/json/value_from.hpp>
 #include <iterator>
 
 #include "base/encoding.h"
@@ -30,18 +31,6 @@ json::value raw(const std::string& text) {
   return parsed ? std::move(*parsed) : json::value(text);
 }
 
-json::array list_of(const std::vector<std::string>& words) {
-  json::array out;
-  for (const auto& word : words) out.emplace_back(word);
-  return out;
-}
-
-json::object object_of(const std::map<std::string, std::int64_t>& numbers) {
-  json::object out;
-  for (const auto& [name, value] : numbers) out[name] = value;
-  return out;
-}
-
 /// Writes a user-chosen name. JSON holds only UTF-8, so a name with other bytes is also written in
 /// hexadecimal, which lets an import recreate the same object.
 void put_name(json::object& to, std::string_view key, std::string_view name) {
@@ -62,13 +51,13 @@ json::object to_json(const metadata::UserDef& def) {
   json::object out = names_json({{"name", def.name}});
   out["password_hash"] = def.password_hash;
   out["hashing_algorithm"] = def.hashing_algorithm;
-  out["tags"] = list_of(def.tags);
-  out["limits"] = object_of(def.limits);
+  out["tags"] = json::value_from(def.tags);
+  out["limits"] = json::value_from(def.limits);
   return out;
 }
 
 json::object to_json(const metadata::VhostDef& def) {
-  json::object facts{{"description", def.description}, {"tags", list_of(def.tags)}};
+  json::object facts{{"description", def.description}, {"tags", json::value_from(def.tags)}};
   if (!def.default_queue_type.empty()) facts["default_queue_type"] = def.default_queue_type;
   if (def.protected_from_deletion) facts["protected_from_deletion"] = true;
   json::object out = names_json({{"name", def.name}});
@@ -112,7 +101,8 @@ std::vector<metadata::ParameterDef> listed_parameters(const metadata::Catalogue&
     if (!def.vhost.empty()) out.push_back(std::move(def));
   for (const auto& [name, vhost] : catalogue.vhosts())
     if (!vhost.def.limits.empty())
-      out.push_back({name, "vhost-limits", "limits", json::serialize(object_of(vhost.def.limits))});
+      out.push_back(
+          {name, "vhost-limits", "limits", json::serialize(json::value_from(vhost.def.limits))});
   return out;
 }
 

@@ -1,9 +1,9 @@
 #include "node/broker/definitions/json_values.h"
 
 #include "base/encoding.h"
-#include "base/json_limits.h"
 #include "base/lenient_json.h"
 #include "base/lenient_values.h"
+#include "base/plumbing/strings.h"
 #include "node/broker/definitions/definitions.h"
 
 #include <boost/json/stream_parser.hpp>
@@ -17,17 +17,9 @@ namespace warren::broker {
 namespace json = boost::json;
 
 Result<json::value> parse_json(std::string_view text) {
-  json::parse_options options = deep_json();
-  options.allow_invalid_utf8 = true;
-  json::stream_parser parser({}, options);
-  boost::system::error_code error;
-  const StrictJson strict = strict_json(text);
-  const std::size_t read = parser.write_some(strict.text.data(), strict.text.size(), error);
-  if (!error && read < strict.text.size()) error = json::error::extra_data;
-  if (!error) parser.finish(error);
-  if (error)
-    return make_error(Errc::invalid_argument, fmt::format("not JSON at {}: {}", strict.place(read), error.message()));
-  return parser.release();
+  auto value = parse_lenient_json(text, true);
+  if (!value) return make_error(Errc::invalid_argument, "not JSON at " + value.error().text);
+  return value;
 }
 
 Error Fields::wrong(std::string_view text) const {
@@ -84,16 +76,9 @@ Result<std::vector<std::string>> Fields::words(std::string_view key) const {
     return out;
   }
   if (!found->is_string()) return wrong(fmt::format("field '{}' is not a list", key));
-  std::string word;
-  for (const char c : to_text(found->get_string()) + ",") {
-    if (c != ',') {
-      if (c != ' ') word += c;
-      continue;
-    }
-    if (!word.empty()) out.push_back(std::move(word));
-    word.clear();
-  }
-  return out;
+  std::string list = to_text(found->get_string());
+  std::erase(list, ' ');
+  return split_words(list, ",");
 }
 
 Result<std::map<std::string, std::int64_t>> Fields::numbers(std::string_view key) const {

@@ -8,9 +8,6 @@
 
 namespace warren::ctl {
 
-/// Fewest insertions, deletions, replacements and swaps of neighbours that turn one into the other.
-std::size_t edit_distance(std::string_view a, std::string_view b);
-
 /// The nearest of `known`, if it is near enough to be what was meant; the first of equals.
 std::optional<std::string> nearest(std::string_view word, const std::vector<std::string>& known);
 

@@ -77,14 +77,7 @@ std::optional<Format> format_of(const Invocation& invocation) {
 Result<json::value> from_json(const std::string& text) {
   auto plain = config::plain_text(text);
   if (!plain) return plain.error();
-  const StrictJson strict = strict_json(*plain);
-  boost::system::error_code error;
-  json::stream_parser parser({}, deep_json());
-  const std::size_t read = parser.write_some(strict.text.data(), strict.text.size(), error);
-  if (!error && read < strict.text.size()) error = json::error::extra_data;
-  if (!error) parser.finish(error);
-  if (error) return make_error(Errc::invalid_argument, fmt::format("{}: {}", strict.place(read), error.message()));
-  return parser.release();
+  return parse_lenient_json(*plain, false);
 }
 int bad_format(Context& context, const Invocation& invocation) {
   return bad_argument(context, invocation, "Format should be either json or erlang");

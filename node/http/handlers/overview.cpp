@@ -11,6 +11,7 @@
 #include "node/http/server/call.h"
 #include <algorithm>
 #include <array>
+#include <boost/json/value_from.hpp>
 
 namespace warren::http {
 
@@ -43,12 +44,6 @@ json::value exchange_types(const CallRef& call, const json::array& nodes) {
   const auto* row = row_of(nodes, call->node.settings().node_name);
   const auto* types = row == nullptr ? nullptr : row->if_contains("exchange_types");
   return types == nullptr ? json::array{} : *types;
-}
-
-json::object tags_json(const std::map<std::string, std::string>& tags) {
-  json::object out;
-  for (const auto& [key, value] : tags) out[key] = value;
-  return out;
 }
 
 /// The sample retention in seconds, by kind. Pages build their range menus from it.
@@ -106,8 +101,8 @@ json::object overview_json(const CallRef& call, const NodeSums& sums, const Vhos
           {"product_version", release().version},
           {"rabbitmq_version", rabbitmq_version(broker.catalogue().cluster().level)},
           {"cluster_name", broker.options().cluster_name},
-          {"cluster_tags", tags_json(settings.cluster.cluster_tags)},
-          {"node_tags", tags_json(settings.cluster.node_tags)},
+          {"cluster_tags", json::value_from(settings.cluster.cluster_tags)},
+          {"node_tags", json::value_from(settings.cluster.node_tags)},
           {"erlang_version", "C++20"},
           {"erlang_full_version", "C++20"},
           {"disable_stats", settings.http.disable_stats},

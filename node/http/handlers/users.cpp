@@ -6,6 +6,7 @@
 #include "node/http/server/call.h"
 
 #include <algorithm>
+#include <boost/json/value_from.hpp>
 
 namespace warren::http {
 
@@ -13,16 +14,10 @@ namespace json = boost::json;
 
 namespace {
 
-json::object numbers(const std::map<std::string, std::int64_t>& limits) {
-  json::object out;
-  for (const auto& [name, value] : limits) out[name] = value;
-  return out;
-}
-
 json::object user_json(const metadata::UserDef& user) {
   return {{"name", user.name}, {"password_hash", user.password_hash},
           {"hashing_algorithm", user.hashing_algorithm}, {"tags", server::strings_json(user.tags)},
-          {"limits", numbers(user.limits)}};
+          {"limits", json::value_from(user.limits)}};
 }
 
 json::object permission_json(const metadata::PermissionDef& p) {

@@ -1,5 +1,7 @@
 // Virtual hosts, and limits of virtual hosts and users.
 
+#include <boost/json/value_from.hpp>
+
 #include "base/lenient_values.h"
 #include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
@@ -104,12 +106,6 @@ void unprotect_vhost(const CallRef& call) {
 
 namespace {
 
-json::object limits_json(const std::map<std::string, std::int64_t>& limits) {
-  json::object out;
-  for (const auto& [name, value] : limits) out[name] = value;
-  return out;
-}
-
 /// The number in {"value": n}. False after a 400.
 bool read_value(const CallRef& call, json::value& out) {
   json::object body;
@@ -128,7 +124,7 @@ void list_vhost_limits(const CallRef& call) {
   for (const auto& name : call->vhosts()) {
     const auto& limits = call->broker().catalogue().find_vhost(name)->def.limits;
     if (!limits.empty())
-      out.push_back(json::object{{"vhost", name}, {"value", limits_json(limits)}});
+      out.push_back(json::object{{"vhost", name}, {"value", json::value_from(limits)}});
   }
   call->list(std::move(out));
 }
@@ -136,13 +132,15 @@ void list_vhost_limits(const CallRef& call) {
 void put_vhost_limit(const CallRef& call) {
   json::value value;
   if (!read_value(call, value)) return;
-  json::object limits = limits_json(call->broker().catalogue().find_vhost(call->at("vhost"))->def.limits);
+  json::object limits =
+      json::value_from(call->broker().catalogue().find_vhost(call->at("vhost"))->def.limits).as_object();
   limits[call->at("name")] = value;
   call->run("set_vhost_limits", {{"vhost", call->at("vhost")}, {"definition", limits}}, [call] { call->no_content(); });
 }
 
 void delete_vhost_limit(const CallRef& call) {
-  json::object limits = limits_json(call->broker().catalogue().find_vhost(call->at("vhost"))->def.limits);
+  json::object limits =
+      json::value_from(call->broker().catalogue().find_vhost(call->at("vhost"))->def.limits).as_object();
   if (limits.erase(call->at("name")) == 0) return call->no_content();  // tools clear what may not be set
   call->run("set_vhost_limits", {{"vhost", call->at("vhost")}, {"definition", limits}}, [call] { call->no_content(); });
 }
@@ -153,7 +151,7 @@ void list_user_limits(const CallRef& call) {
   json::array out;
   for (const auto& [name, user] : call->broker().catalogue().users()) {
     if (call->parameters.contains("user") && name != call->at("user")) continue;
-    if (!user.limits.empty()) out.push_back(json::object{{"user", name}, {"value", limits_json(user.limits)}});
+    if (!user.limits.empty()) out.push_back(json::object{{"user", name}, {"value", json::value_from(user.limits)}});
   }
   call->list(std::move(out));
 }

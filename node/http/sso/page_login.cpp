@@ -58,12 +58,6 @@ std::string issuer_sources(const config::PageLoginSettings& settings) {
   return out;
 }
 
-boost::json::object params_json(const std::map<std::string, std::string>& params) {
-  boost::json::object out;
-  for (const auto& [name, value] : params) out[name] = value;
-  return out;
-}
-
 boost::json::object resource_server_json(const config::PageResourceServer& server) {
   boost::json::object out{
       {"id", server.id},
@@ -80,10 +74,10 @@ boost::json::object resource_server_json(const config::PageResourceServer& serve
     out["token_endpoint"] = server.provider.token_endpoint;
   out["oauth_client_id"] = server.client_id;
   out["oauth_scopes"] = server.scopes;
-  out["oauth_authorization_endpoint_params"] = params_json(server.authorization_params);
+  out["oauth_authorization_endpoint_params"] = boost::json::value_from(server.authorization_params);
   out["token_relay"] = !server.client_secret.empty();
   if (server.client_secret.empty())
-    out["oauth_token_endpoint_params"] = params_json(server.token_params);
+    out["oauth_token_endpoint_params"] = boost::json::value_from(server.token_params);
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/error_cause.h"
+#include "base/plumbing/strings.h"
 #include "node/ctl/invocation/help.h"
 #include "node/ctl/invocation/parse.h"
 #include "node/ctl/invocation/suggest.h"
