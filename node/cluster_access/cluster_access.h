@@ -45,9 +45,6 @@ class ClusterAccess : public Clock {
 /// there are no commands.
 void commit_all(ClusterAccess& env, std::vector<metadata::Command> commands, Done done);
 
-using warren::array_in, warren::flag_in, warren::number_in, warren::object_in, warren::object_of,
-    warren::text_in, warren::texts_in;
-
 json::array to_json_array(const std::vector<std::string>& texts);
 
 /// Describes a failure with the fields `error`, `text` and `cause`.

@@ -138,7 +138,7 @@ void MigrationService::tick() {
 
 void MigrationService::command(boost::json::object args,
                                const std::function<void(Result<boost::json::object>)>& answer) {
-  const std::string step = migration::text_in(args, "name");
+  const std::string step = text_in(args, "name");
   run_->driver.command(step, std::move(args), answer);
   tick();
 }

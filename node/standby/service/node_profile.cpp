@@ -30,7 +30,7 @@ boost::json::object NodeProfile::row() {
   if (node_.app() == nullptr) return row;
   std::set<std::string> protocols;
   for (const boost::json::value& listener : listeners_json(node_))
-    protocols.insert(standby::text_in(listener.as_object(), "protocol"));
+    protocols.insert(text_in(listener.as_object(), "protocol"));
   protocols.erase("clustering");
   const ResourceMonitor& monitor = node_.app()->monitor();
   boost::json::array alarms;

@@ -68,14 +68,14 @@ std::string not_quiet(const std::vector<transport::NodeAnswer>& answers, std::ui
   for (const auto& one : answers) {
     const json::object* state = one.answer ? one.answer->result.if_object() : nullptr;
     if (state != nullptr) {
-      if (standby::number_in(*state, "revision") < revision || !standby::flag_in(*state, "quiet"))
+      if (number_in(*state, "revision") < revision || !flag_in(*state, "quiet"))
         return "node " + one.node_name + " of the primary still has clients or messages under way";
       continue;
     }
     if (!one.answer && one.answer.error().cause == Cause::app_not_running) continue;
     for (const auto& other : answers)
       if (other.answer && other.answer->result.is_object() &&
-          std::ranges::count(standby::texts_in(other.answer->result.get_object(), "suspects"),
+          std::ranges::count(texts_in(other.answer->result.get_object(), "suspects"),
                              one.node_name) == 0)
         return "node " + one.node_name + " of the primary does not answer";
   }
@@ -192,7 +192,7 @@ bool NodeSite::lacks_ports() const {
 void NodeSite::take_ports(const json::object& news) {
   const json::object& ports = object_in(news, "ports");
   for (const auto& [id, member] : catalogue().members())
-    if (const auto told = standby::number_in(ports, member.name);
+    if (const auto told = number_in(ports, member.name);
         told != 0 && id != app_.group()->self().value)
       ports_[member.name] = static_cast<std::uint16_t>(told);
 }
@@ -213,8 +213,8 @@ void NodeSite::tell_members(json::object news, transport::PeerCaller::AllDone do
         });
         for (const auto& one : answers)
           if (one.answer && one.answer->result.is_object())
-            ports_[one.node_name] = static_cast<std::uint16_t>(
-                standby::number_in(one.answer->result.get_object(), "port"));
+            ports_[one.node_name] =
+                static_cast<std::uint16_t>(number_in(one.answer->result.get_object(), "port"));
         done(std::move(answers));
       }));
 }
@@ -273,7 +273,7 @@ void NodeSite::poll_quiet(std::uint64_t revision, Millis until, standby::Reply r
     std::uint64_t transient = 0;
     for (const auto& one : answers)
       if (one.answer && one.answer->result.is_object())
-        transient += standby::number_in(one.answer->result.get_object(), "transient");
+        transient += number_in(one.answer->result.get_object(), "transient");
     if (waits_for.empty()) return reply(standby::Body{{{"transient", transient}}});
     if (steady_ms() >= until || site().revision != revision)
       return reply(make_error(Errc::unavailable, waits_for));

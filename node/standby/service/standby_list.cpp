@@ -16,8 +16,7 @@ StandbyList::Entry& StandbyList::put(const std::string& id, const boost::json::o
   entry.lag_ms.reset();
   if (report.contains("lag_ms")) entry.lag_ms = integer_in(report, "lag_ms");
   entry.lag_messages.reset();
-  if (report.contains("lag_messages"))
-    entry.lag_messages = standby::number_in(report, "lag_messages");
+  if (report.contains("lag_messages")) entry.lag_messages = number_in(report, "lag_messages");
   entry.heard_at = now;
   return entry;
 }
@@ -44,7 +43,7 @@ boost::json::array StandbyList::take_news() {
 void StandbyList::add_news(const boost::json::array& news, Millis now) {
   for (const boost::json::value& item : news)
     if (const boost::json::object* row = item.if_object())
-      put(standby::text_in(*row, "id"), *row, now).name = standby::text_in(*row, "name");
+      put(text_in(*row, "id"), *row, now).name = text_in(*row, "name");
 }
 
 boost::json::array StandbyList::rows(Millis now) const {

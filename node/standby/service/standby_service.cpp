@@ -33,9 +33,9 @@ std::string link_interface(const Node& node) {
 
 void add_member_warnings(const std::string& node, const json::object& state,
                          json::array& warnings) {
-  if (const std::string why = standby::text_in(state, "port_error"); !why.empty())
+  if (const std::string why = text_in(state, "port_error"); !why.empty())
     warnings.emplace_back(fmt::format("node {} {}", node, why));
-  if (const std::uint64_t count = standby::number_in(state, "transient"); count != 0)
+  if (const std::uint64_t count = number_in(state, "transient"); count != 0)
     warnings.emplace_back(fmt::format(
         "node {} keeps {} messages only in memory; a standby does not get those", node, count));
 }
@@ -155,14 +155,14 @@ void StandbyService::share() {
 
 json::object StandbyService::member(const json::object& news) {
   Run& now = *run();
-  if (standby::flag_in(news, "look")) tick();
+  if (flag_in(news, "look")) tick();
   now.env.take_ports(news);
-  now.standbys.add_news(standby::array_in(news, "standbys"), now.env.steady_ms());
+  now.standbys.add_news(array_in(news, "standbys"), now.env.steady_ms());
   if (const json::value* progress = news.if_contains("progress");
       progress != nullptr && progress->is_object())
     now.driver.take_progress(progress->get_object());
-  json::object state = now.env.describe(standby::flag_in(news, "count"));
-  if (standby::flag_in(news, "profile")) state["profile"] = now.env.node_profile().row();
+  json::object state = now.env.describe(flag_in(news, "count"));
+  if (flag_in(news, "profile")) state["profile"] = now.env.node_profile().row();
   state["port_error"] = now.listener.error();
   return state;
 }
@@ -180,7 +180,7 @@ json::object StandbyService::status() {
   if (site.role == SiteRole::primary || site.role == SiteRole::handing_over) {
     status["standbys"] = now->standbys.rows(now->env.steady_ms());
     status["fencing"] = site.fencing ? site.peer_name : "";
-    if (site.fencing) status["error"] = standby::text_in(now->driver.progress(), "error");
+    if (site.fencing) status["error"] = text_in(now->driver.progress(), "error");
     return status;
   }
   status["primary"] = site.peer_name;
@@ -210,7 +210,7 @@ StandbyService::Answer StandbyService::after_all_members(Answer answer) {
     env.tell_members(look, [this, look, answer, outcome = std::move(*result)](
                                std::vector<transport::NodeAnswer> members) mutable {
       members.push_back({node_.settings().node_name, transport::CallAnswer{{}, member(look)}});
-      json::array warnings = standby::array_in(outcome, "warnings");
+      json::array warnings = array_in(outcome, "warnings");
       for (const auto& one : members)
         if (const json::object* state = one.answer ? one.answer->result.if_object() : nullptr)
           add_member_warnings(one.node_name, *state, warnings);
@@ -224,8 +224,8 @@ StandbyService::Answer StandbyService::after_all_members(Answer answer) {
 void StandbyService::credential(const json::object& args, Answer answer) {
   NodeSite& env = run()->env;
   SiteDef site = env.site();
-  const bool revoke = standby::flag_in(args, "revoke");
-  const bool changes = revoke || standby::flag_in(args, "rotate") || site.key.empty();
+  const bool revoke = flag_in(args, "revoke");
+  const bool changes = revoke || flag_in(args, "rotate") || site.key.empty();
   if (changes && site.passive())
     return answer(make_error(Errc::conflict, metadata::site_refusal(site)));
   json::object outcome;
@@ -253,9 +253,8 @@ void StandbyService::follow(const json::object& args, Answer answer) {
   if (now.request) return answer(make_error(Errc::conflict, "another 'standby follow' is running"));
   now.request = std::make_unique<standby::FollowRequest>(
       now.env,
-      standby::FollowRequest::Options{standby::texts_in(args, "addresses"),
-                                      standby::text_in(args, "credential"),
-                                      standby::flag_in(args, "discard_data")},
+      standby::FollowRequest::Options{texts_in(args, "addresses"), text_in(args, "credential"),
+                                      flag_in(args, "discard_data")},
       [&now, answer = after_all_members(std::move(answer))](const Result<void>& result) {
         result ? answer(json::object{{"primary", now.env.site().peer_name}})
                : answer(result.error());
@@ -264,7 +263,7 @@ void StandbyService::follow(const json::object& args, Answer answer) {
 }
 
 void StandbyService::promote(const json::object& args, Answer answer) {
-  run()->driver.promote(standby::flag_in(args, "force"), after_all_members(std::move(answer)));
+  run()->driver.promote(flag_in(args, "force"), after_all_members(std::move(answer)));
   tick();
 }
 
@@ -272,9 +271,9 @@ void StandbyService::switchover(const json::object& args, Millis within, Answer 
   Run& now = *run();
   // The clients are not stopped so late that the caller would miss the outcome.
   const Millis catch_up = std::max(within / 3, within - standby::Switchover::kPrimaryWaitsMs);
-  now.driver.switchover({standby::texts_in(args, "addresses"), false,
-                         standby::flag_in(args, "force"), now.env.steady_ms() + catch_up},
-                        after_all_members(std::move(answer)));
+  now.driver.switchover(
+      {texts_in(args, "addresses"), false, flag_in(args, "force"), now.env.steady_ms() + catch_up},
+      after_all_members(std::move(answer)));
   tick();
 }
 

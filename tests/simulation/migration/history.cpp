@@ -90,8 +90,8 @@ std::uint64_t History::loaded_into(const std::string& queue) const {
   call_contents(here_, *here_.apps().at(0), "load_contents", request,
                 [&loaded](const Result<migration::Body>& answer) {
                   std::uint64_t sum = 0;
-                  for (const auto& row : migration::array_in(answer->fields, "queues"))
-                    sum += migration::number_in(row.as_object(), "next") - 1;
+                  for (const auto& row : array_in(answer->fields, "queues"))
+                    sum += number_in(row.as_object(), "next") - 1;
                   loaded = sum;
                 });
   while (!loaded) here_.world.run(here_.world.now() + 1000);
@@ -101,9 +101,8 @@ std::uint64_t History::loaded_into(const std::string& queue) const {
 void History::check_moved(const boost::json::object& account,
                           const std::set<std::string>& untouched) const {
   std::map<std::string, std::uint64_t> moved;
-  for (const auto& row : migration::array_in(account, "queues"))
-    moved[migration::text_in(row.as_object(), "name")] =
-        migration::number_in(row.as_object(), "moved");
+  for (const auto& row : array_in(account, "queues"))
+    moved[text_in(row.as_object(), "name")] = number_in(row.as_object(), "moved");
   std::uint64_t total = moved[kStream] + moved["(retained messages)"];
   for (const auto& [queue, contents] : contents_.at(&here_)) {
     const std::uint64_t arrived = untouched.contains(queue) ? contents.size() : loaded_into(queue);
@@ -113,7 +112,7 @@ void History::check_moved(const boost::json::object& account,
                       fmt::format("{} has received {} messages, and {} are reported", queue,
                                   arrived, moved[queue])};
   }
-  if (total != migration::number_in(account, "moved"))
+  if (total != number_in(account, "moved"))
     throw Violation{"moved-is-exact", "the total is not the sum of the queues"};
 }
 

@@ -55,9 +55,9 @@ void LeaderEnv::call(const std::string& method, Body request, Reply reply) {
 
 /// A load that has timed out runs before its repetition, after it, or never.
 void LeaderEnv::load(const std::string& method, const Body& request, const Reply& reply) {
-  for (const auto& item : migration::array_in(request.fields, "queues"))
+  for (const auto& item : array_in(request.fields, "queues"))
     if (item.as_object().contains("source"))
-      history_.note_source(migration::number_in(item.as_object(), "source"));
+      history_.note_source(number_in(item.as_object(), "source"));
   if (!loses_answer()) return call_contents(here_.site, node_, method, request, reply);
   if (Prng& prng = here_.site.world.prng; prng.chance(2, 3))
     run_after(node_, prng.between(0, 600'000),
@@ -78,10 +78,9 @@ void LeaderEnv::load_session(const boost::json::object& args, const Reply& reply
 }
 
 void LeaderEnv::import_definitions(const boost::json::object& args, const Reply& reply) {
-  auto commands =
-      broker::import_definitions(migration::text_in(args, "definitions"), catalogue(), {});
+  auto commands = broker::import_definitions(text_in(args, "definitions"), catalogue(), {});
   if (!commands) return reply(commands.error());
-  if (migration::flag_in(args, "dry_run")) commands->clear();
+  if (flag_in(args, "dry_run")) commands->clear();
   migration::commit_all(*this, std::move(*commands), [reply](const Result<void>& result) {
     if (!result) return reply(result.error());
     Body answer;

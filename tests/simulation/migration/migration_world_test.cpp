@@ -238,7 +238,7 @@ class MigrationRun {
     history_.check_empty(emptied);
     for (const Device* device : {sensor_, &sleeper_}) device->check(filled);
     const std::uint64_t in_stream = stream_.check(account, filled, had_faults);
-    history_.check_duplicates(migration::number_in(account, "duplicates") - in_stream, had_faults);
+    history_.check_duplicates(number_in(account, "duplicates") - in_stream, had_faults);
     history_.check_moved(account, untouched_);
     if (had_faults) return;
     for (const std::string& queue : ordered_) history_.check_order(filled, queue);

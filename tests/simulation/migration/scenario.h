@@ -113,7 +113,7 @@ class MigrationScenario : public ::testing::Test {
     return answer;
   }
   std::string status() { return boost::json::serialize(brokers_.driver()->status()); }
-  std::string phase() { return migration::text_in(brokers_.driver()->status(), "phase"); }
+  std::string phase() { return text_in(brokers_.driver()->status(), "phase"); }
 
   World world_{1};
   TwoBrokers brokers_{world_, 1, 3, {}};

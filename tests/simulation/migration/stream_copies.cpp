@@ -30,9 +30,9 @@ bool StreamCopies::read() {
 std::uint64_t StreamCopies::check(const boost::json::object& account, const Cluster& filled,
                                   bool may_duplicate) {
   boost::json::object row;
-  for (const auto& item : migration::array_in(account, "queues"))
-    if (migration::text_in(item.as_object(), "name") == kStream) row = item.as_object();
-  const std::uint64_t reported = migration::number_in(row, "duplicates");
+  for (const auto& item : array_in(account, "queues"))
+    if (text_in(item.as_object(), "name") == kStream) row = item.as_object();
+  const std::uint64_t reported = number_in(row, "duplicates");
   check_messages(filled, may_duplicate ? reported : 0);
   check_offsets(account);
   for (const auto& [site, earlier] : checked_) check_prefix(*site, earlier, "offsets-are-kept");
@@ -61,7 +61,7 @@ void StreamCopies::check_messages(const Cluster& site, std::uint64_t duplicates_
 void StreamCopies::check_offsets(const boost::json::object& account) const {
   constexpr std::string_view kCaution = "has other offsets on each broker from offset ";
   std::uint64_t named = UINT64_MAX;
-  for (const std::string& text : migration::texts_in(account, "left_behind"))
+  for (const std::string& text : texts_in(account, "left_behind"))
     if (const std::size_t at = text.find(kCaution); at != std::string::npos)
       named = std::stoull(text.substr(at + kCaution.size()));
   if (named < equal_below_)

@@ -90,7 +90,7 @@ TEST_F(SharedLanes, FurtherQueuesNeedNoFurtherConnectionAndADeletedOneDisturbsNo
   for (std::size_t n = 2; n < queues.size(); ++n)
     EXPECT_EQ(clients_[n].deliveries.size(), 20U) << queues[n];
   restart_after_idle_time();
-  EXPECT_EQ(migration::number_in(brokers_.driver()->status(), "duplicates"), 0U);
+  EXPECT_EQ(number_in(brokers_.driver()->status(), "duplicates"), 0U);
 }
 
 TEST_F(SharedLanes, ABacklogOnTheOldBrokerDoesNotHoldBackAPublisherThatHasMoved) {

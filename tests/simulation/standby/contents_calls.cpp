@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/replica/reads/entry_loader.h"
 #include "node/queues/contents/follow_job.h"
 #include "node/queues/logs/copy_machine.h"
@@ -13,7 +14,6 @@ namespace {
 
 namespace json = boost::json;
 using broker::ContentsStep;
-using standby::number_in;
 
 std::size_t count_stored_queues(const metadata::Catalogue& catalogue) {
   std::size_t count = 0;
@@ -63,7 +63,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
 
   void begin_next() {
     if (caller_life_.expired()) return;
-    const json::array& items = standby::array_in(request_.fields, "queues");
+    const json::array& items = array_in(request_.fields, "queues");
     if (rows_.size() == items.size()) {
       answer_.fields["queues"] = rows_;
       return run_after(caller_, 500, [self = shared_from_this()] { self->reply_(self->answer_); });
@@ -103,7 +103,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
   }
 
   void begin_load(const metadata::QueueDef& def, const json::object& item, std::string_view bytes) {
-    mirrors_ = standby::flag_in(item, "mirror");
+    mirrors_ = flag_in(item, "mirror");
     broker::LoadRequest request{number_in(item, "source"), mirrors_, std::nullopt};
     if (!bytes.empty()) request.slice = broker::decode_slice(bytes).value();
     site_.bytes_loaded += bytes.size();

@@ -128,7 +128,7 @@ class TwoSites {
     for (int step = 0; step < 800; ++step) {
       publish_bulk(*a_.leader(), "orders", 200);
       pass(5'000);
-      const auto current = standby::number_in(copy.driver().progress(), "current_until_ms");
+      const auto current = number_in(copy.driver().progress(), "current_until_ms");
       peaks.lag_ms = std::max(peaks.lag_ms, copy.wall_ms() - static_cast<Millis>(current));
       peaks.bytes_in_flight =
           std::max(peaks.bytes_in_flight, a_.bytes_read - std::min(a_.bytes_read, b_.bytes_loaded));
@@ -309,8 +309,7 @@ class TwoSites {
       if (LinkEnv* leader = former.other->leading_link())
         leader->promote([complete_until](const auto& outcome) {
           if (outcome)
-            *complete_until =
-                static_cast<Millis>(standby::number_in(*outcome, "complete_until_ms"));
+            *complete_until = static_cast<Millis>(number_in(*outcome, "complete_until_ms"));
         });
       return "the standby is not promoted";
     });
