@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/balancing/json_row.h"
 #include "cluster/metadata/balancing_record.h"
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/placement/survey.h"
 
 namespace warren::balancing {

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/plumbing/json_reader.h"
 #include "cluster/balancing/json_row.h"
 
 namespace warren::balancing {
