@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 
 namespace warren {
 
@@ -34,12 +35,11 @@ std::int64_t integer_in(JsonRef from, std::string_view key, std::int64_t otherwi
   const boost::json::value& value = value_in(from, key);
   if (value.is_int64()) return value.get_int64();
   if (!value.is_number()) return otherwise;
-  const auto at_most_max = [](std::uint64_t number) {
-    return static_cast<std::int64_t>(std::min<std::uint64_t>(number, INT64_MAX));
-  };
-  if (value.is_double() && value.get_double() < 0)
-    return -at_most_max(natural_of(-value.get_double()));
-  return at_most_max(natural_of(value));
+  if (value.is_uint64())
+    return static_cast<std::int64_t>(std::min<std::uint64_t>(value.get_uint64(), INT64_MAX));
+  const double real = value.get_double();
+  if (std::abs(real) < 0x1p63) return static_cast<std::int64_t>(real);
+  return real < 0 ? -INT64_MAX : INT64_MAX;
 }
 
 std::uint64_t natural_of(const boost::json::value& value, std::uint64_t otherwise) {
@@ -47,7 +47,7 @@ std::uint64_t natural_of(const boost::json::value& value, std::uint64_t otherwis
   if (const std::int64_t* number = value.if_int64())
     return *number < 0 ? otherwise : static_cast<std::uint64_t>(*number);
   const double* real = value.if_double();
-  if (real == nullptr || !(*real >= 0)) return otherwise;
+  if (real == nullptr || *real < 0 || *real != std::trunc(*real)) return otherwise;
   return *real < 0x1p64 ? static_cast<std::uint64_t>(*real) : UINT64_MAX;
 }
 

@@ -33,7 +33,7 @@ std::string_view text_view_in(JsonRef from, std::string_view key, std::string_vi
 bool flag_in(JsonRef from, std::string_view key, bool otherwise = false);
 /// A fraction is dropped, and a number beyond the type reads as the nearest one.
 std::int64_t integer_in(JsonRef from, std::string_view key, std::int64_t otherwise = 0);
-/// Like integer_in, but a negative number counts as another type.
+/// A negative number or a fraction counts as another type, and a huge one reads as the largest.
 std::uint64_t number_in(JsonRef from, std::string_view key, std::uint64_t otherwise = 0);
 const boost::json::array& array_in(JsonRef from, std::string_view key);
 const boost::json::object& object_in(JsonRef from, std::string_view key);

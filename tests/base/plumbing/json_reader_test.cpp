@@ -35,6 +35,8 @@ TEST(JsonReaderTest, NumbersNeverWrapAround) {
       R"({"max": 18446744073709551615, "minus": -3, "half": -2.5, "huge": 1e30, "tiny": -1e30, "text": "1"})");
   EXPECT_EQ(number_in(document, "max"), UINT64_MAX);
   EXPECT_EQ(number_in(document, "huge"), UINT64_MAX);
+  EXPECT_EQ(natural_of(2.0), 2U);
+  EXPECT_EQ(natural_of(2.5, 9), 9U);
   for (const char* key : {"minus", "half", "text"})
     EXPECT_EQ(number_in(document, key, 9), 9U) << key;
   EXPECT_EQ(integer_in(document, "max"), INT64_MAX);
