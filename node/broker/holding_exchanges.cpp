@@ -144,10 +144,8 @@ Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position 
                       routed.props(), routing::Hold::behind,
                       routing::mqtt_topic_of(message, message.routing_key()));
   const auto source = broker_.queues().queue(delay.uid);
-  if (TargetLines* const lines = source ? target_lines_of(*source) : nullptr) {
-    lines->enable_stored_routes();
+  if (TargetLines* const lines = source ? target_lines_of(*source) : nullptr)
     add_awaited_queues(*lines, position, uids);
-  }
   for (const auto uid : uids)
     if (auto target = broker_.queues().endpoint(uid)) out.targets.push_back(std::move(target));
   if (out.targets.empty()) return out;

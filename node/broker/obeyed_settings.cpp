@@ -37,7 +37,6 @@ QueueSettings active_settings(const metadata::Catalogue& catalogue, const metada
   if (settings.expires_ms && protecting_policy(def, policies) != nullptr)
     settings.expires_ms =
         ends_with_session(def, catalogue) ? std::nullopt : effective_settings(def, {}).expires_ms;
-  settings.marks_dead = settings.dead_letter_exchange.has_value();
   return settings;
 }
 

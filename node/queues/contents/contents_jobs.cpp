@@ -19,14 +19,12 @@ Error no_usable_copy() {
 }
 
 /// A new copy of a queue gets its vote only after the transient messages that the leader has not
-/// logged yet. Until then it lacks them, even if it has applied all that is committed. In a cluster
-/// that logs no backlogs, the voters of a classic queue may lack them too.
+/// logged yet. Until then it lacks them, even if it has applied all that is committed.
 bool may_lack_backlog(const ContentsHost& host, const metadata::QueueDef& def) {
   const raft::Core* core = host.replica.core(def.uid);
   if (core == nullptr || def.type == metadata::QueueType::stream || host.served(def.uid))
     return false;
-  return (!host.logs_backlogs && def.type == metadata::QueueType::classic) ||
-         !core->config_at(core->applied_index()).second->is_voter(core->self());
+  return !core->config_at(core->applied_index()).second->is_voter(core->self());
 }
 
 Result<raft::Slice> journal_entry(const ContentsHost& host, metadata::QueueUid uid,

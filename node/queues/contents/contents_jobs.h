@@ -36,8 +36,6 @@ struct ContentsHost {
   std::function<queue_logs::CopyMachine*(metadata::QueueUid)> copy;
   /// The owner of a job calls its load() after each step. Null: the job waits for the disc.
   replica::EntryLoader* loader{nullptr};
-  /// Whether the cluster has the feature flag logged_backlogs.
-  bool logs_backlogs{true};
 
   /// An entry of a replicated queue. Errors: those of ReplicaNode::entry.
   Result<raft::Slice> entry(metadata::QueueUid uid, raft::Index index) const;

@@ -161,7 +161,7 @@ codec::Returns QueueLoader::returns_here(const ContentsSlice::Returned& returned
   const QueueSettings& settings = *state_.settings;
   if (request_.mirror || settings.delays)
     return {returned.failures, 0, route_here(returned.position)};
-  if (returned.state != State::ready && settings.marks_dead && state_.ledger.is_copy())
+  if (returned.state != State::ready && settings.dead_letter_exchange && state_.ledger.is_copy())
     return codec::Returns::of_dead(returned.failures, returned.state == State::beyond_limit,
                                    static_cast<std::uint32_t>(m.body_size()));
   const bool may_wait = settings.retry || (state_.ranked && !settings.inert);

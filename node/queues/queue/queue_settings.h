@@ -77,7 +77,6 @@ struct QueueSettings {
   std::optional<std::int64_t> consumer_grace_ms;  ///< nothing = the node's setting applies
   std::optional<std::int64_t> stuck_after_ms;  ///< 0 = the queue is never reported as stuck
   bool dead_letter_at_least_once{false};  ///< only with a dead letter exchange
-  bool marks_dead{false};  ///< the log says which messages are kept as dead letters
   bool requeues_to_back{false};  ///< a message that a client returns goes behind the ready ones
   std::optional<RetryWait> retry;  ///< nothing = returned messages are ready at once
   std::optional<Grouping> grouping;
@@ -113,7 +112,7 @@ inline QueueSettings inert_settings(QueueSettings settings) {
   settings.retry = std::nullopt;
   settings.requeues_to_back = false;
   settings.dead_letter_exchange = settings.dead_letter_routing_key = std::nullopt;
-  settings.dead_letter_at_least_once = settings.marks_dead = false;
+  settings.dead_letter_at_least_once = false;
   return settings;
 }
 

@@ -212,11 +212,9 @@ TEST(TransientBacklogTest, ADrainWaitsForABacklogThatADiscAlarmDelays) {
 }
 
 /// Returns the number of messages in the queue, or nothing if the machine refuses the read.
-std::optional<std::uint64_t> count_for_backup(BacklogSite& site, Machine& machine,
-                                              bool logs_backlogs = true) {
+std::optional<std::uint64_t> count_for_backup(BacklogSite& site, Machine& machine) {
   App& app = *machine.app();
-  broker::ContentsHost host = app.contents_host();
-  host.logs_backlogs = logs_backlogs;
+  const broker::ContentsHost host = app.contents_host();
   broker::ReadJob job(host, *app.broker().catalogue().find_queue(site.uid), {});
   for (;; site.run_for(2)) {
     const auto stepped = job.step();
@@ -240,7 +238,6 @@ TEST(TransientBacklogTest, ABackupReadsANewCopyOnlyWhenThatHasTheBacklog) {
     site.set_disc_alarm(false);
     site.admin.await("liveness", [&] { return count_for_backup(site, follower) ? "" : "refused"; });
     EXPECT_GE(count_for_backup(site, follower), BacklogSite::kBacklog / 2);
-    EXPECT_EQ(count_for_backup(site, follower, /*logs_backlogs=*/false), std::nullopt);
     site.machine(0).app()->maintenance().drain(0);
   });
 }

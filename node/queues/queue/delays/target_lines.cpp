@@ -66,7 +66,7 @@ void TargetLines::add(Position p, Millis due_ms, std::string_view stored_route) 
   if (!stored) return;
   message.route = std::move(stored->stops);
   message.has_arrived = stored->has_arrived;
-  message.is_inherited = stores_routes_ = true;
+  message.is_inherited = true;
   count_stored(message, stored_route);
 }
 
@@ -76,7 +76,7 @@ bool TargetLines::awaits(const Message& message, const Stop& stop) {
 }
 
 void TargetLines::watch(Position p, Message& message, Millis now) {
-  if (!stores_routes_ || message.slow_at != 0) return;
+  if (message.slow_at != 0) return;
   message.slow_at = now + kSlowAttempt;
   watched_.emplace_hint(watched_.end(), message.slow_at, p);
 }
@@ -106,8 +106,7 @@ void TargetLines::end_attempt(Position p) {
 
 std::string TargetLines::route_to_store(Position p) {
   Message& message = messages_.at(p);
-  if (!stores_routes_ || (message.stored_bytes == 0 && stored_bytes_ >= kStoredRoutesBytesMax))
-    return {};
+  if (message.stored_bytes == 0 && stored_bytes_ >= kStoredRoutesBytesMax) return {};
   StoredRoute route{message.has_arrived, message.route};
   std::erase_if(route.stops, [&](const Stop& stop) { return !awaits(message, stop); });
   std::string stored = route.stops.empty() ? std::string() : route.encode();

@@ -59,8 +59,6 @@ class TargetLines {
   void dispose(Remains& remains);
 
   // ---- for the host, during an attempt
-  /// Requires: the feature flag stored_keys.
-  void enable_stored_routes() { stores_routes_ = true; }
   /// The queues that the last attempt has left without the message.
   std::span<const Stop> awaited_by(Position p) const { return messages_.at(p).route; }
   /// Names the queues that lack the message. It leaves the lines of all others. If it is then in no
@@ -103,7 +101,6 @@ class TargetLines {
   std::set<std::pair<Millis, Position>> watched_;  ///< attempts whose route may have changed
   std::size_t places_{0};                          ///< of all messages in all lines
   std::size_t stored_bytes_{0};  ///< the most memory that the stored routes take in a ledger
-  bool stores_routes_{false};
 };
 
 }  // namespace warren::broker

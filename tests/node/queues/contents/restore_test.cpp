@@ -51,7 +51,7 @@ TEST(RestoreTest, ARetryWaitsOnAndADeadLetterIsSentAgain) {
   QueueSettings settings;
   settings.retry = RetryWait{1'000, 1'000};
   settings.dead_letter_exchange = "dead";
-  settings.dead_letter_at_least_once = settings.marks_dead = true;
+  settings.dead_letter_at_least_once = true;
   Site source(QueueType::quorum, settings), target(QueueType::quorum, settings);
   source.publish({{"retried"}, {"rejected"}});
   source.consume(2);

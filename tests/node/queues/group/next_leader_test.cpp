@@ -13,10 +13,6 @@ class NextLeaderTest : public GroupTest {
 
   /// Member 2 leads it.
   void begin(const Arguments& arguments, metadata::QueueType type = metadata::QueueType::quorum) {
-    metadata::PutCluster cluster;
-    cluster.def = {broker(1).catalogue().cluster().id, "rabbit@a", {"delayed_messages"}};
-    if (cluster.def.id.empty()) cluster.def.id = std::string(16, 'c');
-    everywhere(cluster);
     FieldTable table;
     for (const auto& [name, value] : arguments) table.set(name, value);
     declare(std::move(table), type);

@@ -14,9 +14,6 @@ class NoLossTest : public GroupTest {
  protected:
   /// Member 2 leads "q", whose dead letters go to "dead".
   void begin(FieldTable arguments) {
-    metadata::PutCluster cluster;
-    cluster.def = {std::string(16, 'c'), "rabbit@a", {"delayed_messages"}};
-    everywhere(cluster);
     arguments.set("x-dead-letter-exchange", FieldValue(std::string()));
     arguments.set("x-dead-letter-routing-key", FieldValue(std::string("dead")));
     declare(std::move(arguments), metadata::QueueType::classic);

@@ -14,10 +14,6 @@ class PendingReturnsTest : public GroupTest {
 
   /// Member 2 leads a queue of level 4.3, whose only message a client of member 3 holds.
   TestClient& begin(FieldTable arguments = {}) {
-    metadata::PutCluster cluster;
-    cluster.def = {broker(1).catalogue().cluster().id, "rabbit@a", {"delayed_messages"}};
-    if (cluster.def.id.empty()) cluster.def.id = std::string(16, 'c');
-    everywhere(cluster);
     level_ = metadata::CompatLevel::v4_3;
     declare(std::move(arguments));
     elect(2);

@@ -50,7 +50,6 @@ class StoredRouteTest : public DelaysTest {
   Targets attempt(const Targets& bound, TargetLines::Target accepting = 0) {
     using enum TargetLines::Answer;
     TargetLines& lines = *target_lines_of(*queue_);
-    if (has_flag_) lines.enable_stored_routes();
     std::vector<TargetLines::Stop> route;
     route.reserve(bound.size());
     for (const auto target : bound) route.push_back({target, target});
@@ -71,8 +70,6 @@ class StoredRouteTest : public DelaysTest {
     }
     return targets;
   }
-
-  bool has_flag_{true};
 };
 
 TEST_F(StoredRouteTest, ACheckpointKeepsTheRoutesOfALongLine) {
@@ -82,14 +79,6 @@ TEST_F(StoredRouteTest, ACheckpointKeepsTheRoutesOfALongLine) {
   checkpoint();
   restart();
   EXPECT_EQ(attempt({1, 2, 3}), Targets{2});
-}
-
-TEST_F(StoredRouteTest, NoRouteIsStoredWithoutTheFeatureFlag) {
-  has_flag_ = false;
-  delay("m", 0);
-  attempt({1});
-  restart();
-  EXPECT_EQ(attempt({1, 2}), (Targets{1, 2}));
 }
 
 TEST_F(StoredRouteTest, TheNextLeaderStartsOverOnlyIfNoQueueHasTheMessage) {

@@ -109,7 +109,7 @@ TEST_F(MessageGroupsTest, ADelayedRetryBlocksOnlyItsKeyAcrossACheckpointAndARest
 TEST_F(MessageGroupsTest, AKeyGoesOnWhileItsDeadQueueDebtsForATarget) {
   QueueSettings settings = grouped();
   settings.dead_letter_exchange = "dead";
-  settings.dead_letter_at_least_once = settings.marks_dead = true;
+  settings.dead_letter_at_least_once = true;
   for (const Kind kind : {durable, journal}) {
     make(kind, settings);
     const FakeSink& sink = consume(1);
