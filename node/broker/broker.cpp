@@ -161,10 +161,11 @@ std::shared_ptr<QueueEndpoint> Broker::endpoint(std::string_view vhost, std::str
 
 // ---- messages -----------------------------------------------------------------------------------
 
-Departure Broker::depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell) {
+Departure Broker::depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell,
+                         std::span<const metadata::QueueUid> awaited) {
   const auto& def = queue.def();
   Departure way = def.delays ? holding_.route_due(def, message.position, message.message)
-                             : route_dead_letter(*this, def, message.message, reason, tell);
+                             : route_dead_letter(*this, def, message.message, reason, tell, awaited);
   if (way.block) pass_restore_mark(catalogue_, message.message, way.block->data());
   if (alarms_.has_holds()) alarms_.holds().mark_held(def, way);
   return way;

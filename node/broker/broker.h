@@ -290,7 +290,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void want_turn() override { env_.want_turn(); }
   QueueSettings settings_for(const metadata::QueueDef& def) const override;
   void apply_changed_settings(metadata::QueueUid uid) override;
-  Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell) override;
+  Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell,
+                   std::span<const metadata::QueueUid> awaited) override;
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.due_ms(queue, message); }
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.key_of(queue, message); }
   bool holds_queues() const override { return alarms_.has_holds(); }

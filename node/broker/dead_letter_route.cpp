@@ -12,14 +12,16 @@
 namespace warren::broker {
 
 Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, MessageView message,
-                            DeathReason reason, bool tell) {
+                            DeathReason reason, bool tell,
+                            std::span<const metadata::QueueUid> awaited) {
   Departure out;
   VhostRuntime* vhost = broker.vhost(def.vhost);
   auto source = broker.queues().queue(def.uid);
   if (vhost == nullptr || !source) return out;
   const QueueSettings& settings = source->settings();
-  if (!settings.dead_letter_exchange || !vhost->router.has_exchange(*settings.dead_letter_exchange))
-    return out;
+  if (!settings.dead_letter_exchange) return out;
+  const bool has_exchange = vhost->router.has_exchange(*settings.dead_letter_exchange);
+  if (!has_exchange && awaited.empty()) return out;
   DyingMessage dying;
   dying.message = message;
   dying.queue = def.name;
@@ -34,9 +36,12 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   const std::vector<std::string_view> extra(dead.extra_keys.begin(), dead.extra_keys.end());
   std::vector<metadata::QueueUid> uids;
   const RoutingProperties routed(dead.properties, dead.headers(), native_of(message));
-  vhost->router.route(dead.exchange, dead.routing_key, extra, routed.headers(), uids,
-                      routed.props(), routing::Hold::all,
-                      routing::mqtt_topic_of(message, dead.routing_key));
+  if (has_exchange)
+    vhost->router.route(dead.exchange, dead.routing_key, extra, routed.headers(), uids,
+                        routed.props(), routing::Hold::all,
+                        routing::mqtt_topic_of(message, dead.routing_key));
+  for (const auto uid : awaited)
+    if (std::ranges::count(uids, uid) == 0) uids.push_back(uid);
   if (uids.empty() && tell)
     broker.totals.unroutable.note(def.vhost, vhost->exchange_counts(dead.exchange),
                                   {dead.routing_key, {}, {}, def.name, false, broker.wall_ms()});

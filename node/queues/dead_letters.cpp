@@ -72,7 +72,8 @@ void DeadLetters::send(QueueEndpoint& queue, const Delivery& message, DeathReaso
 
 bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const Key key{queue.def().uid, message.position};
-  Departure way = owner_.depart(queue, message, reason, true);
+  Departure way =
+      owner_.depart(queue, message, reason, true, awaited_.targets_of(key.first, key.second));
   leave_out_reached(key, way);
   // A target need not be awaited if both queues are in this node's journal, which writes the
   // removal and the dead letter in one batch.
@@ -81,10 +82,11 @@ bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, De
            !(queues_.is_home(queue.def()) && queues_.is_home(target->def()));
   };
   if (way.held.empty() && restore_mark_in(way) == 0 && std::ranges::none_of(way.targets, awaited)) {
-    forget_reached(key);
+    forget_targets(key);
     collect(queue.def(), LetterStrategy::unawaited, message, way);
     return false;
   }
+  for (const auto target : way.held) awaited_.add(key.first, key.second, target);
   const bool is_held = leave_out_held(queue.def(), way);
   collect(queue.def(), LetterStrategy::awaited, message, way, is_held);
   return true;
@@ -232,11 +234,7 @@ metadata::QueueUid DeadLetters::refuser_of_restored(metadata::QueueUid source) c
 }
 
 bool DeadLetters::leave_out_reached(const Key& key, Departure& way) const {
-  std::vector<std::uint64_t> reached;  // ascending
-  for (auto at = reached_.lower_bound({key.first, 0});
-       at != reached_.end() && at->first.first == key.first; ++at) {
-    if (at->second.contains(key.second)) reached.push_back(at->first.second);
-  }
+  const std::vector<std::uint64_t> reached = reached_.targets_of(key.first, key.second);
   if (reached.empty()) return false;
   std::erase_if(way.targets, [&](const auto& target) {
     return std::ranges::binary_search(reached, line_of(target->def(), way));
@@ -244,12 +242,9 @@ bool DeadLetters::leave_out_reached(const Key& key, Departure& way) const {
   return true;
 }
 
-void DeadLetters::forget_reached(const Key& key) {
-  for (auto at = reached_.lower_bound({key.first, 0});
-       at != reached_.end() && at->first.first == key.first;) {
-    at->second.erase(key.second, key.second + 1);
-    at = at->second.empty() ? reached_.erase(at) : std::next(at);
-  }
+void DeadLetters::forget_targets(const Key& key) {
+  reached_.remove(key.first, key.second);
+  awaited_.remove(key.first, key.second);
 }
 
 void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
@@ -257,15 +252,25 @@ void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
   if (found == sent_.end()) return;  // The queue has since been deleted or led by another member.
   LetterRun& run = *found->second;
   if (run.strategy() == LetterStrategy::kept) tell_lines(key, target);
-  if (!run.parts().at(target).batch->rejected.empty()) {
-    const bool spares_live = run.restore_mark() != 0 && drops_oldest(target);
-    if (spares_live) restore_refusals_[run.source()] = {target, clock_.steady_ms()};
-    const bool is_sent_again =
-        run.strategy() == LetterStrategy::kept ||
-        (run.strategy() == LetterStrategy::awaited && (spares_live || is_down(target)));
-    is_sent_again ? run.fail_refused(target) : tell_dropped(run.source());
-  }
+  if (!run.parts().at(target).batch->rejected.empty()) on_refused(run, target);
   end_wait(key);
+}
+
+/// The default strategy gives a letter up only for a target that is full or transient.
+void DeadLetters::on_refused(LetterRun& run, metadata::QueueUid target) {
+  const LetterRun::Part& part = run.parts().at(target);
+  const bool spares_live = run.restore_mark() != 0 && drops_oldest(target);
+  if (spares_live) restore_refusals_[run.source()] = {target, clock_.steady_ms()};
+  const bool is_full =
+      std::ranges::count(part.batch->refusals, RefusalReason::maxlen, &Refusal::reason) != 0;
+  const bool is_awaited =
+      run.strategy() == LetterStrategy::awaited && (spares_live || (part.is_durable && !is_full));
+  if (!is_awaited && run.strategy() != LetterStrategy::kept) return tell_dropped(run.source());
+  if (is_down(target)) down_.emplace(run.source(), target);
+  if (is_awaited)
+    for (const std::uint32_t number : part.batch->rejected)
+      awaited_.add(run.source(), run.letters()[number].position, target);
+  run.fail_refused(target);
 }
 
 void DeadLetters::end_wait(const RunKey& key) {
@@ -307,17 +312,18 @@ void DeadLetters::report(const LetterRun& run) {
     for (const auto& [target, part] : run.parts())
       for (const RecordRef& record : part.records)
         if (const auto [position, has_failed] = letters[record.number]; has_failed)
-          reached_[{run.source(), part.line}].insert(position, position + 1);
+          reached_.add(run.source(), position, part.line);
   }
   for (const auto [position, has_failed] : letters) {
-    if (!has_failed) forget_reached({run.source(), position});
+    if (!has_failed) forget_targets({run.source(), position});
     queue->on_dead_letter(position, !has_failed);
   }
 }
 
-void DeadLetters::retry_held(const std::function<bool(metadata::QueueUid)>& is_held) {
-  std::erase_if(held_, [&](const auto& pair) {
-    if (is_held(pair.second)) return false;
+void DeadLetters::retry_unless(Waits& waits,
+                               const std::function<bool(metadata::QueueUid)>& goes_on) {
+  std::erase_if(waits, [&](const auto& pair) {
+    if (goes_on(pair.second)) return false;
     released_.insert(pair.first);
     return true;
   });
@@ -338,7 +344,8 @@ void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   }
   sent_.erase(first, end);
   std::erase_if(answered_, [queue](const RunRef& run) { return run->source() == queue; });
-  reached_.erase(reached_.lower_bound({queue, 0}), reached_.lower_bound({queue + 1, 0}));
+  reached_.remove_all(queue);
+  awaited_.remove_all(queue);
   told_.erase(queue);
   restore_refusals_.erase(queue);
 }
@@ -356,7 +363,7 @@ void DeadLetters::tell_dropped(metadata::QueueUid queue) {
   if (!source || !may_tell(queue)) return;
   log_.warning(LogArea::queue,
                "dead letters of queue '{}' in vhost '{}' are dropped: a queue that they go to is "
-               "full, is transient and down, or takes no messages of their size",
+               "full, or is transient and down",
                source->def().name, source->def().vhost);
 }
 

@@ -17,7 +17,7 @@
 #include "base/turn/work_line.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
-#include "node/queues/queue/interval_set.h"
+#include "node/queues/letters_by_target.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queues_owner.h"
 #include "node/queues/wide_runs.h"
@@ -40,8 +40,7 @@ class DeadLetters {
   /// Sends a dead letter at most once. The source queue has already removed the message.
   void send(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
   /// Sends a logged message with the default strategy. Returns true if the source queue must keep
-  /// the message until every target has accepted or refused it. A durable target that is down does
-  /// neither.
+  /// the message until every durable target has accepted it, is full or is deleted.
   bool send_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
   /// Sends a dead letter at least once. The source queue keeps the message until it is told that
   /// the dead letter has arrived.
@@ -51,7 +50,11 @@ class DeadLetters {
   /// Reports the outcomes to the source queues. Call once per turn.
   void answer();
   /// Has the dead letters sent again that wait for a queue which is not held any more.
-  void retry_held(const std::function<bool(metadata::QueueUid)>& is_held);
+  void retry_held(const std::function<bool(metadata::QueueUid)>& is_held) {
+    retry_unless(held_, is_held);
+  }
+  /// The same for a queue that was down. Call periodically.
+  void retry_returned() { retry_unless(down_, std::bind_front(&DeadLetters::is_down, this)); }
   /// The full queue that has just refused messages of a restore which `source` keeps; 0 = none.
   metadata::QueueUid refuser_of_restored(metadata::QueueUid source) const;
   /// The queue was deleted, or another node leads it.
@@ -91,6 +94,8 @@ class DeadLetters {
   // The source queue and the run's number.
   using RunKey = std::pair<metadata::QueueUid, std::uint64_t>;
   using RunRef = std::shared_ptr<LetterRun>;
+  // Source and target queues.
+  using Waits = std::set<std::pair<metadata::QueueUid, metadata::QueueUid>>;
 
   /// `has_failed` says that the dead letter must be sent again, whatever these targets answer.
   void collect(const metadata::QueueDef& source, LetterStrategy strategy, const Delivery& message,
@@ -108,9 +113,11 @@ class DeadLetters {
   /// Removes the targets that an earlier attempt has reached. Returns true if there was such an
   /// attempt.
   bool leave_out_reached(const Key& key, Departure& way) const;
-  void forget_reached(const Key& key);
+  void forget_targets(const Key& key);
   void on_settled(const RunKey& key, metadata::QueueUid target);
+  void on_refused(LetterRun& run, metadata::QueueUid target);
   void end_wait(const RunKey& key);
+  void retry_unless(Waits& waits, const std::function<bool(metadata::QueueUid)>& goes_on);
   /// Returns true if more runs are left.
   bool report_some();
   void report(const LetterRun& run);
@@ -132,9 +139,11 @@ class DeadLetters {
   std::map<RunKey, RunRef> sent_;  // some target has not answered
   std::deque<RunRef> answered_;    // the source has not been told
   bool is_in_line_{false};
-  /// By source queue and line_of() the target: messages that must be sent again, but that a queue
-  /// of this name has already accepted.
-  std::map<std::pair<metadata::QueueUid, std::uint64_t>, IntervalSet> reached_;
+  /// By line_of() the target: messages that must be sent again, but that a queue of this name has
+  /// already accepted.
+  LettersByTarget reached_;
+  /// By uid: the targets that letters of the default strategy were routed to, and still wait for.
+  LettersByTarget awaited_;
   std::uint64_t last_run_{0};
   std::size_t under_way_{0}, of_movable_{0}, unawaited_{0};
   bool holds_all_{false};
@@ -145,9 +154,8 @@ class DeadLetters {
   std::set<metadata::QueueUid> waiting_;
   std::set<metadata::QueueUid> awaiting_metadata_;
   std::pair<metadata::Freshness, bool> awaited_in_;  // with lacks_majority(), when the first began
-  /// Source and target queue of dead letters that wait because the target is held.
-  std::set<std::pair<metadata::QueueUid, metadata::QueueUid>> held_;
-  std::set<metadata::QueueUid> released_;  // sources that retry after the next answers
+  Waits held_, down_;                                // their targets are held, or are down
+  std::set<metadata::QueueUid> released_;            // sources that retry after the next answers
 };
 
 }  // namespace warren::broker

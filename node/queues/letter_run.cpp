@@ -53,7 +53,8 @@ void LetterRun::add(Letter letter, const Departure& way, const TransferTicket* t
   bytes_ += way.block->size();
   for (const auto& target : way.targets) {
     Part& part = parts_.try_emplace(parts_.end(), target->def().uid)->second;
-    if (!part.target) part = {target, {}, nullptr, line_of(target->def(), way)};
+    if (!part.target)
+      part = {target, {}, nullptr, line_of(target->def(), way), target->def().outlasts_clients()};
     has_stream_ |= target->def().type == metadata::QueueType::stream;
     part.records.push_back(record);
   }

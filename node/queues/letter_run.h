@@ -14,7 +14,7 @@ namespace warren::broker {
 
 enum class LetterStrategy : std::uint8_t {
   unawaited,  ///< the source has removed the message
-  awaited,    ///< the source keeps it until each target has accepted or refused it
+  awaited,    ///< the source keeps it until each durable target has accepted it or is full
   kept,       ///< the source keeps it until each target has accepted it
 };
 
@@ -33,6 +33,7 @@ class LetterRun {
     std::vector<RecordRef> records;
     PublishBatchRef batch;
     std::uint64_t line{0};  ///< see line_of()
+    bool is_durable{false};
   };
   using Settled = std::function<void(metadata::QueueUid target, std::size_t letters)>;
 

@@ -383,6 +383,7 @@ void Queues::tick() {
   follow_memory_limit();
   budget_.recent().sweep();
   release_departures();
+  dead_letters_.retry_returned();
   constexpr std::size_t kAtOnce = 2'000;
   for (std::size_t n = std::min(kAtOnce, proxies_.ticking.size());
        n > 0 && !proxies_.ticking.empty(); --n) {

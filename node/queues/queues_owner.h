@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "base/block.h"
@@ -34,9 +35,10 @@ class QueuesOwner {
   virtual QueueSettings settings_for(const metadata::QueueDef& def) const = 0;
   /// As QueueHost::update_settings.
   virtual void apply_changed_settings(metadata::QueueUid uid) = 0;
-  /// Routes a dead letter or a due delayed message. With `tell`, any obstacle is logged.
+  /// Routes a dead letter or a due delayed message. With `tell`, any obstacle is logged. A dead
+  /// letter also goes to the `awaited` queues, whatever the bindings say by now.
   virtual Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason,
-                           bool tell) = 0;
+                           bool tell, std::span<const metadata::QueueUid> awaited = {}) = 0;
   /// As QueueHost::due_ms, key_of and fingerprint_of.
   virtual Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const = 0;
   virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;

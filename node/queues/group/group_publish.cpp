@@ -20,18 +20,16 @@ namespace {
 constexpr std::size_t kReplaySliceBytes = 512 << 10, kReplayBatchCost = 2 << 10;
 
 /// Returns the other records. Only dead letters can be too large here, because a channel refuses
-/// large messages earlier.
+/// large messages earlier. A queue divides such a record, but a stream cannot.
 std::vector<RecordRef> reject_oversized(const metadata::QueueDef& queue, PublishBatch& batch,
                                         std::span<const RecordRef> records) {
   // A delayed message was accepted before its MessageSource was added, hence the allowance.
   constexpr std::size_t kMost = kCopiedRecordMax + sizeof(MessageSource);
   std::vector<RecordRef> taken(records.begin(), records.end());
-  if (batch.block->size() <= kMost || queue.type == metadata::QueueType::classic ||
-      (batch.terms && batch.terms->commit))
-    return taken;
-  std::erase_if(taken, [&batch](const RecordRef& record) {
+  if (batch.block->size() <= kMost || queue.type != metadata::QueueType::stream) return taken;
+  std::erase_if(taken, [&](const RecordRef& record) {
     const bool large = MessageView(batch.block->data() + record.offset).record_size() > kMost;
-    if (large) batch.reject(record.number);
+    if (large) batch.reject(record.number, queue.uid);
     return large;
   });
   return taken;

@@ -31,6 +31,7 @@ class FakeLog final : public QueueLog {
   bool shared() const override { return copy == nullptr || has_other_copies; }
   bool alone() const override { return !shared(); }
   bool has_other_members() const override { return has_other_copies; }
+  bool takes(const PublishBatch&, std::span<const RecordRef>) override { return !refuses; }
   LogIndex append(std::string head, std::string_view tail, BlockRef) override {
     ++appends;
     head.append(tail);
@@ -97,6 +98,7 @@ class FakeLog final : public QueueLog {
   LogIndex last{0}, durable{0}, covers{0};
   std::deque<LogIndex> reads;
   bool has_other_copies{false};
+  bool refuses{false};  ///< as a log that lacks the discs for a confirm
   int appends{0}, lazy{0}, checkpoints{0};
   std::unique_ptr<FakeCopy> copy;  ///< null: a journal
 
