@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/encoding.h"
+#include "base/feature_list.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/dead_letter_route.h"
 #include "node/broker/definitions/last_backup.h"
@@ -275,6 +276,8 @@ std::vector<std::uint64_t> Broker::member_ids() const {
   for (const auto& [id, member] : catalogue().members()) ids.push_back(id);
   return ids;
 }
+
+bool Broker::has_lasting_transfers() const { return catalogue_.has_flag(Feature::lasting_transfers); }
 
 bool Broker::keeps_held_letters(metadata::QueueUid uid) const { return alarms_.holds().held_letters(uid) != 0; }
 

@@ -296,6 +296,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.key_of(queue, message); }
   bool holds_queues() const override { return alarms_.has_holds(); }
   bool has_other_members() const override { return catalogue_.members().size() > 1; }
+  bool has_lasting_transfers() const override;
   bool keeps_held_letters(metadata::QueueUid uid) const override;
   void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) override;
   void size_changed(metadata::QueueUid uid) override;

@@ -196,8 +196,8 @@ bool DeadLetters::holds_back(const metadata::QueueDef& def) const {
 }
 
 bool DeadLetters::may_repeat(metadata::QueueUid source) const {
-  const auto is_unrecognised = [source](const RunRef& run) {
-    return run && run->source() == source && !run->is_recognised();
+  const auto is_unrecognised = [this, source](const RunRef& run) {
+    return run && run->source() == source && !run->is_recognised(owner_.has_lasting_transfers());
   };
   return is_unrecognised(open_) || std::ranges::any_of(answered_, is_unrecognised) ||
          std::any_of(sent_.lower_bound({source, 0}), sent_.lower_bound({source + 1, 0}),

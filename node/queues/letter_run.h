@@ -50,7 +50,9 @@ class LetterRun {
   const std::map<metadata::QueueUid, Part>& parts() const { return parts_; }
 
   /// Whether its targets recognise these letters if the next leader sends them again.
-  bool is_recognised() const { return terms_ != nullptr && !has_stream_; }
+  bool is_recognised(bool streams_keep_receipts) const {
+    return terms_ != nullptr && (streams_keep_receipts || !has_stream_);
+  }
 
   /// `ticket` is null for a letter without a number.
   bool has_room_for(const Departure& way, const TransferTicket* ticket) const;

@@ -86,6 +86,8 @@ class Queues final : public QueueHost,
   /// leaderless.
   std::vector<metadata::QueueUid> awaiting_leader(Millis ms) const;
 
+  bool has_lasting_transfers() const override { return links_.owner.has_lasting_transfers(); }
+
   /// The queues and copies that are out of service.
   QueueFaults& faults() { return faults_; }
   const QueueFaults& faults() const { return faults_; }

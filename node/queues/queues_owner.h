@@ -46,6 +46,7 @@ class QueuesOwner {
   /// As QueueHost::holds_queues.
   virtual bool holds_queues() const = 0;
   virtual bool has_other_members() const = 0;
+  virtual bool has_lasting_transfers() const = 0;
   /// As QueueHost::keeps_held_letters.
   virtual bool keeps_held_letters(metadata::QueueUid uid) const = 0;
   /// `source` has sent a held queue a dead letter that it could not keep.

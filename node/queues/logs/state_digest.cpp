@@ -35,7 +35,9 @@ std::uint64_t digest_of(const broker::Recorded& queue) {
 }
 
 std::uint64_t digest_of(const broker::StreamIndex& stream) {
-  return digest_with(1, {stream.first(), stream.next(), stream.bytes()});
+  const std::uint64_t digest = digest_with(1, {stream.first(), stream.next(), stream.bytes()});
+  const broker::ReceivedTransfers& received = stream.received();
+  return received.empty() ? digest : digest_with(digest, {received.range_count()});
 }
 
 std::uint64_t CopyMachine::digest() {

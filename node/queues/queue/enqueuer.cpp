@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "node/queues/queue/once/transfer_intake.h"
 #include "node/queues/queue/publishing/run_splitter.h"
 
 namespace warren::broker {
@@ -44,7 +43,8 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
   std::vector<RecordRef> left;
   const std::size_t came = records.size();
   if (batch.terms && batch.terms->transfer) [[unlikely]]
-    records = left = without_received(state_, *batch.terms->transfer, records);
+    records = left =
+        state_.ledger.repeats().received().without_received(*batch.terms->transfer, records);
   if (indexes_ &&
       (state_.settings->deduplicates || state_.settings->deduplication_window_ms != 0)) {
     const std::size_t before = records.size();
@@ -94,7 +94,8 @@ codec::RecordAnnex Enqueuer::annex_for(const PublishBatch& batch,
                                        std::span<const RecordRef> records) {
   codec::RecordAnnex annex;
   if (batch.terms && batch.terms->transfer)
-    annex.receipt = receipt_for(state_, *batch.terms->transfer, records);
+    annex.receipt = state_.ledger.repeats().received().receipt_for(*batch.terms->transfer, records,
+                                                                   state_.host);
   if (annex.receipt)
     annex.receipt->is_of_commit = batch.terms->limits == PublishTerms::Limits::waived;
   if (indexes_) annex.fingerprints = indexes_->deduplicator.remember(records);

@@ -161,28 +161,9 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
   return out;
 }
 
-enum AnnexFlags : std::uint8_t { kHasReceipt = 1, kReceiptIsOfCommit = 2, kHasMarks = 4, kHasFingerprints = 8, kKnownAnnexFlags = 15 };
-
-void put_receipt(std::string& out, const TransferReceipt& receipt) {
-  for (const std::uint64_t v : {receipt.source, receipt.tenure, receipt.oldest_tenure, receipt.numbers.size()}) put(out, v);
-  for (const NumberRange& range : receipt.numbers) {
-    put(out, range.first);
-    put(out, range.end - range.first);
-  }
-  put(out, receipt.forgotten.size());
-  for (const std::uint64_t source : receipt.forgotten) put(out, source);
-}
-
-TransferReceipt take_receipt(ByteReader& in) {
-  TransferReceipt receipt{take(in), take(in), take(in)};
-  for (std::uint64_t left = take(in); left > 0 && in.ok(); --left) {
-    const std::uint64_t first = take(in), end = first + take(in);
-    if (end <= first) in.fail();
-    receipt.numbers.push_back({first, end});
-  }
-  for (std::uint64_t left = take(in); left > 0 && in.ok(); --left) receipt.forgotten.push_back(take(in));
-  return receipt;
-}
+enum AnnexFlags : std::uint8_t {
+  kHasReceipt = 1, kReceiptIsOfCommit = 2, kHasMarks = 4, kHasFingerprints = 8, kKeepsAllRanges = 16, kKnownAnnexFlags = 31
+};
 
 RecordAnnex take_annex(ByteReader& in) {
   RecordAnnex annex;
@@ -190,6 +171,7 @@ RecordAnnex take_annex(ByteReader& in) {
   if (flags > kKnownAnnexFlags) in.fail();
   if ((flags & kHasReceipt) != 0) annex.receipt = take_receipt(in);
   if (annex.receipt) annex.receipt->is_of_commit = (flags & kReceiptIsOfCommit) != 0;
+  if (annex.receipt) annex.receipt->keeps_all_ranges = (flags & kKeepsAllRanges) != 0;
   if ((flags & kHasMarks) != 0) annex.marks = take_counts(in, 0);
   if ((flags & kHasFingerprints) != 0) annex.fingerprints = take_fingerprints(in);
   return annex;
@@ -228,6 +210,27 @@ void take_further_marks(ByteReader& in, DeliveryMarks& marks) {
 }
 
 }  // namespace
+
+void put_receipt(std::string& out, const TransferReceipt& receipt) {
+  for (const std::uint64_t v : {receipt.source, receipt.tenure, receipt.oldest_tenure, receipt.numbers.size()}) put(out, v);
+  for (const NumberRange& range : receipt.numbers) {
+    put(out, range.first);
+    put(out, range.end - range.first);
+  }
+  put(out, receipt.forgotten.size());
+  for (const std::uint64_t source : receipt.forgotten) put(out, source);
+}
+
+TransferReceipt take_receipt(ByteReader& in) {
+  TransferReceipt receipt{take(in), take(in), take(in)};
+  for (std::uint64_t left = take(in); left > 0 && in.ok(); --left) {
+    const std::uint64_t first = take(in), end = first + take(in);
+    if (end <= first) in.fail();
+    receipt.numbers.push_back({first, end});
+  }
+  for (std::uint64_t left = take(in); left > 0 && in.ok(); --left) receipt.forgotten.push_back(take(in));
+  return receipt;
+}
 
 void put_fingerprints(std::string& out, std::span<const Fingerprint> fingerprints) {
   put(out, fingerprints.size());
@@ -275,6 +278,7 @@ std::string encode_enqueue(Position first, std::uint32_t count, Position waterma
 void add_annex(std::string& record_head, const RecordAnnex& annex) {
   record_head[1] = static_cast<char>(record_head[1] | kAnnexed);
   put(record_head, (annex.receipt ? kHasReceipt : 0) | (annex.receipt && annex.receipt->is_of_commit ? kReceiptIsOfCommit : 0) |
+                       (annex.receipt && annex.receipt->keeps_all_ranges ? kKeepsAllRanges : 0) |
                        (annex.marks.empty() ? 0 : kHasMarks) | (annex.fingerprints.empty() ? 0 : kHasFingerprints));
   if (annex.receipt) put_receipt(record_head, *annex.receipt);
   if (!annex.marks.empty()) put_counts(record_head, annex.marks, 0);

@@ -64,8 +64,8 @@ struct Returns {
   std::uint32_t count{0};  ///< failed deliveries so far
   Millis until{0};         ///< wall time before which it is not delivered again; 0 = it may be at once
   std::string headers{};   ///< encoded pairs that consumers have added
-  Position before{0};      ///< if it went to the back, the position of the next new message; needs the flag delivery_marks
-  /// Of a message whose transfer is decided; these two need the flag atomic_transfers. The number is kept as its distance
+  Position before{0};      ///< if it went to the back, the position of the next new message
+  /// Of a message whose transfer is decided. The number is kept as its distance
   /// from the position, so that neighbours are equal.
   std::uint64_t tenure{0}, number_offset{0};
   bool operator==(const Returns&) const = default;
@@ -136,7 +136,11 @@ struct TransferReceipt {
   std::vector<NumberRange> numbers{};           ///< these, and those that the source has finished
   std::vector<metadata::QueueUid> forgotten{};  ///< deleted sources
   bool is_of_commit{false};
+  bool keeps_all_ranges{false};  ///< needs the feature flag lasting_transfers
 };
+/// These two leave out the receipt's flags.
+void put_receipt(std::string& out, const TransferReceipt& receipt);
+TransferReceipt take_receipt(ByteReader& in);
 
 /// Of a publish in a deduplication window.
 struct Fingerprint {

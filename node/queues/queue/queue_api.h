@@ -457,6 +457,8 @@ struct MessageKey {
 class TransferHost {
  public:
   virtual ~TransferHost() = default;
+  /// Whether the feature flag lasting_transfers is enabled.
+  virtual bool has_lasting_transfers() const { return true; }
   /// Whether the next leader would store some of the queue's dead letters in flight a second time.
   virtual bool may_repeat_letters(metadata::QueueUid) const { return true; }
   /// Whether this node has current metadata without the queue. A declaration may still be on its way for the time of a lease.

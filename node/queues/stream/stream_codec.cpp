@@ -12,7 +12,14 @@ namespace {
 
 constexpr std::size_t kHead = 2;  // version and kind
 constexpr Position kPositionLimit = Position{1} << 48;
-enum ChunkFlags : std::uint8_t { kSegment = 1, kHeldBack = 2, kInOutbox = 4, kHasStep = 8 };
+enum ChunkFlags : std::uint8_t {
+  kSegment = 1,
+  kHeldBack = 2,
+  kInOutbox = 4,
+  kHasStep = 8,
+  kChunkHasReceipt = 16,
+  kKnownChunkFlags = 31
+};
 constexpr char kFollowKind = 67, kReleaseKind = 69;
 /// The format of the messages after the header.
 constexpr std::uint8_t kRecords = 0;
@@ -45,12 +52,14 @@ std::string encode_chunk(const Chunk& chunk) {
   out.push_back(static_cast<char>(kRecords));
   out.push_back(
       static_cast<char>((chunk.segment ? kSegment : 0) | (chunk.held_back ? kHeldBack : 0) |
-                        (chunk.in_outbox ? kInOutbox : 0) | (chunk.step.empty() ? 0 : kHasStep)));
+                        (chunk.in_outbox ? kInOutbox : 0) | (chunk.step.empty() ? 0 : kHasStep) |
+                        (chunk.receipt ? kChunkHasReceipt : 0)));
   for (const std::uint64_t v :
        {chunk.first, std::uint64_t{chunk.count}, static_cast<std::uint64_t>(chunk.ms),
         chunk.origin.member, chunk.origin.incarnation, chunk.origin.sequence, chunk.refused})
     put_varint(out, v);
   if (!chunk.step.empty()) ByteWriter(out).str32(chunk.step);
+  if (chunk.receipt) codec::put_receipt(out, *chunk.receipt);
   return out;
 }
 
@@ -59,8 +68,7 @@ Result<Chunk> decode_chunk(std::string_view record) {
   ByteReader in(record.substr(kHead));
   const std::uint8_t format = in.u8();
   const std::uint8_t flags = in.u8();
-  if (in.ok() &&
-      (format != kRecords || (flags & ~(kSegment | kHeldBack | kInOutbox | kHasStep)) != 0))
+  if (in.ok() && (format != kRecords || flags > kKnownChunkFlags))
     return make_error(Errc::unsupported, "stream log: a chunk in a form of a later release");
   Chunk chunk;
   chunk.segment = (flags & kSegment) != 0;
@@ -72,6 +80,8 @@ Result<Chunk> decode_chunk(std::string_view record) {
   chunk.refused = take_varint(in);
   chunk.in_outbox = (flags & kInOutbox) != 0;
   if ((flags & kHasStep) != 0) chunk.step = in.str32();
+  if ((flags & kChunkHasReceipt) != 0)
+    chunk.receipt.emplace(codec::take_receipt(in)).keeps_all_ranges = true;
   if (!in.ok() || chunk.first == 0 || chunk.first >= kPositionLimit || count == 0 ||
       count > UINT32_MAX || ms >> 48 != 0)
     return damaged_stream_record("chunk");

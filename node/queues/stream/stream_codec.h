@@ -3,11 +3,13 @@
 // disc or peers: they validate, never assert.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/clock.h"
 #include "base/result.h"
+#include "node/queues/queue/log_codec.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/stream/stream_requests.h"
 
@@ -25,6 +27,8 @@ struct Chunk {
   std::size_t head_bytes{0};  ///< as decoded
   bool in_outbox{false};      ///< its positions are those of the outbox, and no reader sees it
   std::string_view step{};    ///< the encoded FollowStep that has added it, if any
+  /// The transfers that its messages complete. It needs the feature flag lasting_transfers.
+  std::optional<codec::TransferReceipt> receipt{};
   Position end() const { return first + count; }
 };
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/index_set.h"
+#include "node/queues/queue/once/received_transfers.h"
 #include "node/queues/queue/producers.h"
 #include "node/queues/queue/transfers.h"
 #include "node/queues/stream/stream_codec.h"
@@ -79,6 +80,7 @@ class StreamIndex {
   const std::deque<Segment>& segments() const { return segments_; }
   const Producers& producers() const { return producers_; }
   const Transfers& transfers() const { return transfers_; }
+  const ReceivedTransfers& received() const { return received_; }
   /// The stored offsets and the highest publishing ids of the stream protocol.
   const TrackedOffsets& offsets() const { return offsets_; }
   const TrackedNumbers& sequences() const { return sequences_; }
@@ -136,6 +138,7 @@ class StreamIndex {
   std::uint64_t bytes_{0};
   Producers producers_;
   Transfers transfers_;
+  ReceivedTransfers received_;
   TrackedOffsets offsets_{TrackedNumbers('o'), TrackedNumbers('r')};
   TrackedNumbers sequences_{'w'}, fences_{'f'};
   std::shared_ptr<FollowIndex> follow_;

@@ -25,7 +25,7 @@ StreamQueue::StreamQueue(metadata::QueueDef def, const QueueSettings& settings, 
       host_(host),
       log_(log),
       index_(std::move(index)),
-      taken_{index_->producers(), index_->transfers()},
+      taken_{index_->producers(), index_->transfers(), index_->received()},
       readers_(def_.name, *index_, memory, counters_, [&log](LogIndex entry) { log.read(entry); }),
       next_(index_->next()),
       last_(index_->last_entry()),
@@ -57,6 +57,12 @@ void StreamQueue::take(PublishBatch& batch, std::span<const RecordRef> records) 
   const Verdict verdict = sequenced ? taken_.producers.look(batch.origin) : Verdict::fresh;
   if (verdict == Verdict::known || (verdict == Verdict::fresh && came_again(batch, records)))
     return answer_at(last_, batch, records);
+  std::vector<RecordRef> unreceived;
+  if (verdict == Verdict::fresh && !over() && batch.terms && batch.terms->transfer) [[unlikely]] {
+    unreceived = taken_.received.without_received(*batch.terms->transfer, records);
+    if (unreceived.empty()) return answer_at(last_, batch, records);
+    records = unreceived;
+  }
   const bool fresh = !over() && !records.empty() && !closed_ && verdict == Verdict::fresh;
   if (fresh && !host_.refuses_client(batch, records) && !would_drop_live(batch, records) &&
       log_.takes(batch, records))
@@ -115,7 +121,11 @@ void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records
   kept.ms = host_.wall_ms();
   Chunk chunk{kept.first, kept.count, kept.ms};
   chunk.origin = batch.origin;
-  chunk.held_back = scan.source && records.size() == 1;
+  if (batch.terms && batch.terms->transfer && host_.has_lasting_transfers()) [[unlikely]] {
+    chunk.receipt = taken_.received.receipt_for(*batch.terms->transfer, records, host_);
+    taken_.received.add(*chunk.receipt);
+  }
+  chunk.held_back = scan.source && records.size() == 1 && !chunk.receipt;
   if (chunk.held_back) taken_.transfers.note(MessageView(kept.block->data() + kept.from));
   if (batch.origin.sequence != 0) chunk.refused = taken_.producers.logged(batch.origin);
   counters_.publish += kept.count;

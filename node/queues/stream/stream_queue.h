@@ -86,6 +86,7 @@ class StreamQueue final : public ServedQueue {
   struct Taken {
     Producers producers;
     Transfers transfers;
+    ReceivedTransfers received;
     PackIntake packs{};
   };
   /// The subscriptions of the stream protocol that read no messages, and the questions of readers.

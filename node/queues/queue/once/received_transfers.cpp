@@ -9,12 +9,40 @@ namespace warren::broker {
 namespace {
 
 constexpr std::uint8_t kReceiptsVersion = 1;
+/// A receipt of release 0.8.0 drops the lowest ranges beyond this number, in every copy alike.
+constexpr std::size_t kRangesOfOldReceipts = 32'768;
 
 }  // namespace
 
 bool ReceivedTransfers::contains(metadata::QueueUid source, TransferId id) const {
   const auto found = (*numbers_).find({source, id.tenure});
   return found != numbers_.end() && found->second.contains(id.number);
+}
+
+std::vector<RecordRef> ReceivedTransfers::without_received(
+    const Transfer& transfer, std::span<const RecordRef> records) const {
+  std::vector<RecordRef> fresh;
+  fresh.reserve(records.size());
+  for (const RecordRef& record : records)
+    if (!contains(transfer.source, {transfer.tenure, transfer.number_of(record.number)}))
+      fresh.push_back(record);
+  return fresh;
+}
+
+codec::TransferReceipt ReceivedTransfers::receipt_for(const Transfer& transfer,
+                                                      std::span<const RecordRef> records,
+                                                      const TransferHost& host) const {
+  codec::TransferReceipt receipt{transfer.source, transfer.tenure, transfer.oldest_tenure,
+                                 transfer.finished, find_deleted(transfer, host)};
+  receipt.keeps_all_ranges = host.has_lasting_transfers();
+  auto& numbers = receipt.numbers;
+  for (const RecordRef& record : records) {
+    const std::uint64_t number = transfer.number_of(record.number);
+    if (numbers.empty() || number < numbers.back().first || number > numbers.back().end)
+      numbers.push_back({number, number});
+    if (number == numbers.back().end) ++numbers.back().end;
+  }
+  return receipt;
 }
 
 void ReceivedTransfers::forget(metadata::QueueUid source, std::uint64_t end, std::size_t kept) {
@@ -37,7 +65,7 @@ void ReceivedTransfers::add(const codec::TransferReceipt& receipt) {
     numbers.erase(range.first, range.end);
     numbers.insert(range.first, range.end);
   }
-  while (numbers.range_count() > kRangesKept)
+  while (!receipt.keeps_all_ranges && numbers.range_count() > kRangesOfOldReceipts)
     numbers.erase(numbers.front().first, numbers.front().end);
   ranges_ += static_cast<std::uint32_t>(numbers.range_count());
   if (is_new)
@@ -45,8 +73,8 @@ void ReceivedTransfers::add(const codec::TransferReceipt& receipt) {
 }
 
 /// The search begins at a place that depends on the tenure, so it reaches all entries in time.
-std::vector<metadata::QueueUid> ReceivedTransfers::find_deleted(
-    const Transfer& transfer, const std::function<bool(metadata::QueueUid)>& is_deleted) const {
+std::vector<metadata::QueueUid> ReceivedTransfers::find_deleted(const Transfer& transfer,
+                                                                const TransferHost& host) const {
   static constexpr Bound<std::size_t> kFewSources{"few sources", 64, 1};
   constexpr int kExamined = 8;
   const auto& all = *numbers_;
@@ -58,7 +86,7 @@ std::vector<metadata::QueueUid> ReceivedTransfers::find_deleted(
   for (int n = 0; n < kExamined; ++n) {
     if (at == all.end()) at = all.begin();
     const metadata::QueueUid source = at->first.first;
-    if (source != transfer.source && is_deleted(source)) deleted.push_back(source);
+    if (source != transfer.source && host.is_deleted(source)) deleted.push_back(source);
     at = all.lower_bound({source + 1, 0});
   }
   return deleted;

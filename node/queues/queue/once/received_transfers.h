@@ -1,10 +1,11 @@
 #pragma once
-// The numbers of the transfers that a queue has taken from other queues. Owned by a queue's Ledger.
+// The numbers of the transfers that a queue has taken from other queues. Owned by a queue's Ledger,
+// or by a stream.
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "base/result.h"
 #include "node/queues/queue/interval_set.h"
 #include "node/queues/queue/log_codec.h"
+#include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
 
@@ -24,14 +26,15 @@ class ReceivedTransfers {
  public:
   /// A deposed leader may still have transfers on their way, so this many ended tenures stay.
   static constexpr std::size_t kEndedTenuresKept = 16;
-  /// Twice the transfers that a source may have in flight. Beyond it the lowest range is dropped.
-  static constexpr std::size_t kRangesKept = 32'768;
 
   bool contains(metadata::QueueUid source, TransferId id) const;
   void add(const codec::TransferReceipt& receipt);
-  /// Returns a few deleted sources if the transfer begins a new entry among many.
-  std::vector<metadata::QueueUid> find_deleted(
-      const Transfer& transfer, const std::function<bool(metadata::QueueUid)>& is_deleted) const;
+  /// Returns the records whose transfers have not been taken yet.
+  std::vector<RecordRef> without_received(const Transfer& transfer,
+                                          std::span<const RecordRef> records) const;
+  /// The receipt for the log record that stores these messages.
+  codec::TransferReceipt receipt_for(const Transfer& transfer, std::span<const RecordRef> records,
+                                     const TransferHost& host) const;
 
   bool empty() const { return numbers_.empty(); }
   std::uint64_t range_count() const { return ranges_; }
@@ -46,6 +49,9 @@ class ReceivedTransfers {
  private:
   using Key = std::pair<metadata::QueueUid, std::uint64_t>;  // the source and its tenure
 
+  /// Returns a few deleted sources if the transfer begins a new entry among many.
+  std::vector<metadata::QueueUid> find_deleted(const Transfer& transfer,
+                                               const TransferHost& host) const;
   /// Forgets the source's tenures below `end`, except for the latest `kept`.
   void forget(metadata::QueueUid source, std::uint64_t end, std::size_t kept);
 

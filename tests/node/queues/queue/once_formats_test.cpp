@@ -22,6 +22,19 @@ TEST(ReceivedTransfers, ARowKeepsTheGapsBetweenNumbers) {
   EXPECT_FALSE(restored.contains(8, {100, 6}));
 }
 
+TEST(ReceivedTransfers, NoNumberIsForgottenBetweenManyGaps) {
+  for (const bool keeps_all : {true, false}) {
+    codec::TransferReceipt receipt{.source = 7, .tenure = 100, .keeps_all_ranges = keeps_all};
+    for (std::uint64_t number = 1; number < 70'000; number += 2)
+      receipt.numbers.push_back({number, number + 1});
+    ReceivedTransfers received;
+    received.add(receipt);
+    EXPECT_EQ(received.range_count(), keeps_all ? 35'000U : 32'768U)
+        << "a copy of 0.8.0 must agree";
+    EXPECT_EQ(received.contains(7, {100, 1}), keeps_all);
+  }
+}
+
 TEST(ReceivedTransfers, ATruncatedRowIsRefused) {
   ReceivedTransfers received;
   received.add({7, 100, 100, {{1, 5}, {6, 7}}});

@@ -347,6 +347,44 @@ TEST(StreamCodec, DamagedRecordsAreRefused) {
   EXPECT_FALSE(decode_cut(encode_cut(0)));
 }
 
+class StreamTransferTest : public StreamTest {
+ protected:
+  /// Each body is the number of its transfer.
+  void transfer(const std::vector<std::uint64_t>& numbers) {
+    std::vector<Message> messages;
+    messages.reserve(numbers.size());
+    for (const std::uint64_t number : numbers) messages.push_back({std::to_string(number)});
+    std::vector<RecordRef> records;
+    const auto batch = make_batch(publisher_, messages, ++sequence_, 1'000, records);
+    batch->terms = std::make_shared<PublishTerms>(PublishTerms{Transfer{7, 100, 100, {}, numbers}});
+    batch->expect();
+    queue_->publish(*batch, records);
+    batch->answered();
+  }
+};
+
+TEST_F(StreamTransferTest, EachTransferIsStoredOnceThroughChangesOfLeader) {
+  transfer({1, 3});
+  transfer({1});
+  EXPECT_FALSE(publisher_.is_settled(sequence_)) << "the original is not committed";
+  run();
+  EXPECT_TRUE(publisher_.is_settled(sequence_));
+  transfer({4});
+  lead();
+  transfer({1, 2, 3, 4});
+  run();
+  EXPECT_EQ(read("first"), (Bodies{"1", "3", "2", "4"}));
+}
+
+TEST_F(StreamTransferTest, ACheckpointKeepsTheReceipts) {
+  transfer({1, 3});
+  run();
+  StreamIndex saved = *machine_.index(), restored;
+  for (const auto& [key, value] : saved.changed_rows()) ASSERT_TRUE(restored.restore(key, *value));
+  EXPECT_TRUE(restored.received().contains(7, {100, 3}));
+  EXPECT_FALSE(restored.received().contains(7, {100, 2}));
+}
+
 class RepeatedOffsetTest : public StreamTest {
  protected:
   /// The node attaches, and sends its first request.
