@@ -88,6 +88,7 @@ class Applier {
   using Queues = decltype(Vhost::queues);
   /// The queue of that name, if there is one, without what refers to it.
   void erase_messages(Queues& queues, const std::string& name);
+  void add_queue(Queues& queues, QueueDef def);
   void put_member(const MemberDef& def);
   void erase_member(std::uint64_t id);
   void take_member_from(const QueueDef& known, std::uint64_t member);

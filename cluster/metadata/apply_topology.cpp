@@ -6,6 +6,7 @@
 #include "cluster/metadata/former_rules.h"
 #include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/own.h"
+#include "cluster/metadata/remainder.h"
 #include "cluster/metadata/sweep.h"
 #include "cluster/raft/mutant.h"
 
@@ -99,6 +100,20 @@ void note_use(std::vector<FormerArguments>& all, std::int64_t replaced_ms, std::
   for (FormerArguments& former : all)
     if (former.replaced_ms == replaced_ms)
       former.last_used_ms = std::max(former.last_used_ms, used_ms);
+}
+
+/// The name of a remainder has its uid, and as much of its former name as fits. A restore may have brought the same name.
+QueueDef remainder_of(const Vhost& vhost, QueueDef queue, const FieldTable& arguments) {
+  constexpr std::size_t kLongestRepeatedName = 200;
+  const std::string former = queue.name.size() <= kLongestRepeatedName ? queue.name : "";
+  QueueUid number = queue.uid;
+  do queue.name = fmt::format("{}{}-{}", kRemainderPrefix, number++, former);
+  while (vhost.queues.contains(queue.name));
+  for (const auto& [name, value] : arguments) queue.arguments.set(name, value);
+  queue.auto_delete = false;
+  queue.former = {};
+  ++queue.revision;
+  return queue;
 }
 
 }  // namespace
@@ -292,13 +307,17 @@ Result<void> Applier::operator()(const DeclareQueue& command) {
         full_vhost_text(def, limit->second));
   def.uid = take_uid(def.uid);
   if (!def.exclusive) def.owner_connection = 0;
+  add_queue(queues, std::move(def));
+  return {};
+}
+
+void Applier::add_queue(Queues& queues, QueueDef def) {
   c_.queue_shares_.add(def);
   if (!def.own) put_row(def);
   const SharedQueueDef kept(std::move(def));
   c_.queues_by_uid_.emplace(kept->uid, kept);
   queues.emplace(kept->name, kept);
   effect(QueuePut{kept});
-  return {};
 }
 
 Result<void> Applier::operator()(const AlterQueue& command) {
@@ -331,8 +350,12 @@ Result<void> Applier::operator()(const DeleteQueue& command) {
   const auto at = (*vhost)->queues.find(command.name);
   if (at == (*vhost)->queues.end() || at->second->own || (command.uid != 0 && at->second->uid != command.uid))
     return no_queue(command.name, command.vhost);
+  if (auto ok = check_table("queue", command.name, command.remainder); !ok) return ok;
+  const SharedQueueDef deleted = at->second;
   std::deque<std::string> sources;
   erase_queue(**vhost, command.name, sources);
+  if (!command.remainder.empty() && deleted->moves())
+    add_queue((*vhost)->queues, remainder_of(**vhost, *deleted, command.remainder));
   sweep_auto_delete(**vhost, std::move(sources));
   return {};
 }

@@ -41,7 +41,13 @@ struct DeleteExchange { std::string vhost, name; bool if_unused{false}; };
 /// because members that restarted have a higher one reserved than those that did not.
 struct DeclareQueue { QueueDef def; };
 /// With its bindings; auto-delete exchanges that lose their last binding go too.
-struct DeleteQueue { std::string vhost, name; QueueUid uid{0}; /* 0 = whichever */ };
+struct DeleteQueue {
+  std::string vhost, name;
+  QueueUid uid{0};  ///< 0 = whichever
+  /// Unless this is empty, a replicated queue stays as a remainder (remainder.h), which gets these arguments too.
+  /// Requires: the feature flag `lasting_transfers`.
+  FieldTable remainder{};
+};
 /// Several at once: the exclusive queues of a connection that went, or all transient ones of a node.
 struct DeleteQueues { std::vector<QueueUid> uids; };
 struct Bind { BindingDef def; };

@@ -38,6 +38,7 @@ struct FillCommand {
   void operator()(const DeclareQueue& c) { write(c.def, *to.mutable_declare_queue()); }
   void operator()(const DeleteQueue& c) {
     auto& out = *to.mutable_delete_queue();
+    out.set_remainder(c.remainder.encode());
     out.set_vhost(c.vhost);
     out.set_name(c.name);
     out.set_uid(c.uid);
@@ -175,7 +176,9 @@ Result<Command> decode_command(std::string_view bytes) {
     case pb::Command::kDeclareQueue: return read_def<DeclareQueue>(in.declare_queue());
     case pb::Command::kDeleteQueue: {
       const auto& c = in.delete_queue();
-      return Command(DeleteQueue{c.vhost(), c.name(), c.uid()});
+      auto remainder = FieldTable::decode(c.remainder());
+      if (!remainder) break;
+      return Command(DeleteQueue{c.vhost(), c.name(), c.uid(), std::move(*remainder)});
     }
     case pb::Command::kDeleteQueues: {
       const auto& uids = in.delete_queues().uids();

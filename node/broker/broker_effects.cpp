@@ -9,6 +9,7 @@
 
 #include "cluster/metadata/inert.h"
 #include "cluster/metadata/own.h"
+#include "cluster/metadata/remainder.h"
 #include "node/broker/policies/policy.h"
 #include "node/broker/routing/holding.h"
 #include "node/queues/queue/queue.h"
@@ -121,6 +122,7 @@ void Broker::on(const metadata::QueuePut& effect) {
 }
 
 void Broker::appear(const metadata::QueueDef& def) {
+  if (metadata::is_remainder(def)) return;  // No route leads to it.
   if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_created;
   if (VhostRuntime* vhost = this->vhost(def.vhost))
     def.delays ? vhost->router.set_delay(def.name, def.uid, def.arguments) : vhost->router.put_queue(def.name, def.uid);
@@ -132,7 +134,8 @@ void Broker::on(const metadata::QueueDeleted& effect) {
   if (VhostRuntime* vhost = this->vhost(def.vhost))
     def.delays ? vhost->router.set_delay(def.name, 0) : vhost->router.drop_queue(def.name);
   if (def.delays) holding_.queues_may_be_missing();
-  if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_deleted;
+  const bool is_remainder = metadata::is_remainder(def);
+  if (!def.delays && !is_remainder && (def.home == 0 || def.home == options_.self)) ++totals.queues_deleted;
   policy_choices.forget(def.uid);
   totals.queue_exchanges.forget_queue(def.uid);
   queue_deleter_.gone(def.uid);
@@ -140,6 +143,8 @@ void Broker::on(const metadata::QueueDeleted& effect) {
   clients_.queue_deleted(def.uid);
   if (ClientStateKeeper* keeper = clients_.state_keeper(); keeper != nullptr && def.durable && !def.exclusive)
     keeper->on_queue_deleted(def);
+  if (const auto* left = catalogue_.find_queue(def.uid); left != nullptr && !is_remainder && metadata::is_remainder(*left))
+    return queue_deleter_.debts().on_remainder(*left);
   queue_deleter_.debts().on_deleted(def);
   queues_.drop(def);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/routing/mqtt_bindings.h"
@@ -24,7 +25,7 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   if (!has_exchange && awaited.empty()) return out;
   DyingMessage dying;
   dying.message = message;
-  dying.queue = def.name;
+  dying.queue = metadata::declared_name(def);
   dying.reason = reason;
   dying.continues_foreign_deaths = def.level == metadata::CompatLevel::v3_10;
   dying.now_seconds = static_cast<std::uint64_t>(broker.wall_ms()) / 1000;
@@ -49,7 +50,7 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   const QueueNames cycle = may_cycle ? queues_of_cycle(dead.properties) : QueueNames();
   for (const auto uid : uids) {
     auto target = broker.queues().endpoint(uid);
-    if (!target) continue;
+    if (!target || metadata::is_remainder(target->def())) continue;
     // A dead-letter cycle without a rejection by a client would never end, so the message is
     // dropped.
     if (!target->def().delays && cycle.contains(target->def().name)) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/metadata/inert.h"
+#include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/routing/mqtt_bindings.h"
@@ -26,6 +27,8 @@ QueueSettings active_settings(const metadata::Catalogue& catalogue, const metada
   QueueSettings settings = def.delays ? QueueSettings() : effective_settings(def, policies);
   settings.delays = def.delays;
   settings.paused = def.paused;
+  settings.is_remainder = metadata::is_remainder(def);
+  if (settings.is_remainder) settings.expires_ms = settings.delivery_limit = std::nullopt;
   // A client may change the expiry of its session, which deletes these queues. So only a policy
   // counts for them.
   if (settings.expires_ms && ends_with_session(def, catalogue)) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "cluster/metadata/remainder.h"
 #include "node/queues/queues.h"
 
 namespace warren::broker {
@@ -59,11 +60,15 @@ void AtomicCommit::settle(const std::shared_ptr<QueueEndpoint>& source,
   is_by_operator_ = is_by_operator;
 }
 
+std::shared_ptr<QueueEndpoint> AtomicCommit::find_queue(metadata::QueueUid uid) const {
+  auto queue = links_.queues.endpoint(uid);
+  return queue && metadata::is_remainder(queue->def()) ? nullptr : queue;
+}
+
 metadata::QueueUid AtomicCommit::protected_target() const {
   if (!guard_) return 0;
   for (const auto& [uid, load] : targets_)
-    if (const auto target = links_.queues.endpoint(uid); target && guard_->protects(target->def()))
-      return uid;
+    if (const auto target = find_queue(uid); target && guard_->protects(target->def())) return uid;
   return 0;
 }
 
@@ -93,10 +98,10 @@ std::size_t AtomicCommit::end_of_piece() const {
 /// oldest queue that does not end by itself is the least likely to be deleted amid the commit.
 std::shared_ptr<QueueEndpoint> AtomicCommit::choose_anchor() const {
   if (const metadata::QueueUid guarded = targets_.size() == 1 ? 0 : protected_target())
-    return links_.queues.endpoint(guarded);
+    return find_queue(guarded);
   std::shared_ptr<QueueEndpoint> chosen;
   for (const auto& [uid, load] : targets_) {
-    auto target = links_.queues.endpoint(uid);
+    auto target = find_queue(uid);
     if (target && !target->def().auto_delete) return target;
     if (!chosen) chosen = std::move(target);
   }
@@ -118,7 +123,7 @@ void AtomicCommit::start(Done done) {
 void AtomicCommit::ask_for_room() {
   unanswered_rooms_ = 1;
   for (const auto& [uid, load] : targets_) {
-    const auto target = links_.queues.endpoint(uid);
+    const auto target = find_queue(uid);
     if (!target) continue;
     const QueueSettings settings = links_.settings_for(target->def());
     const bool may_refuse = settings.overflow != Overflow::drop_head &&
@@ -185,7 +190,7 @@ std::vector<CommitSettlement> AtomicCommit::take_settlements() {
 void AtomicCommit::send_piece() {
   if (room_ != CommitResult::stored) return finish(room_);
   auto anchor = anchor_.lock();
-  if (!anchor || !links_.queues.endpoint(anchor->def().uid)) {
+  if (!anchor || !find_queue(anchor->def().uid)) {
     if (sent_.pieces != 0) return finish(CommitResult::deleted);
     settlements_.clear();  // The deliveries of a deleted queue need none.
     anchor_ = anchor = choose_anchor();
@@ -228,7 +233,7 @@ void AtomicCommit::on_answer(const PublishBatch& batch) {
     if (refusal.reason == RefusalReason::maxlen) return finish(CommitResult::full);
     if (refusal.reason == RefusalReason::not_held) return finish(CommitResult::not_held);
   }
-  if (!links_.queues.endpoint(anchor_uid_)) return finish(CommitResult::deleted);
+  if (!find_queue(anchor_uid_)) return finish(CommitResult::deleted);
   finish(has_sent_decision_ ? CommitResult::unknown : CommitResult::unavailable);
 }
 

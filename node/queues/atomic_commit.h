@@ -74,6 +74,8 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
     std::uint64_t count{0}, body_bytes{0};
   };
 
+  /// Null if the queue is deleted.
+  std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid uid) const;
   metadata::QueueUid protected_target() const;
   /// Null if all targets are gone.
   std::shared_ptr<QueueEndpoint> choose_anchor() const;

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "cluster/metadata/remainder.h"
 #include "node/queues/letter_run.h"
 #include "node/queues/queue/queue.h"
 #include "node/queues/queues.h"
@@ -345,7 +346,9 @@ void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   sent_.erase(first, end);
   std::erase_if(answered_, [queue](const RunRef& run) { return run->source() == queue; });
   reached_.remove_all(queue);
-  awaited_.remove_all(queue);
+  // A remainder begins with a new term, and its exchange is often deleted right afterwards.
+  const metadata::QueueDef* const def = owner_.listed(queue);
+  if (def == nullptr || !metadata::is_remainder(*def)) awaited_.remove_all(queue);
   told_.erase(queue);
   restore_refusals_.erase(queue);
 }

@@ -146,7 +146,10 @@ void Queues::drop(const metadata::QueueDef& def) {
   leaderships_.lost(def.uid);
   links_.pipes.queue_deleted(def, served_.contains(def.uid));
   const auto found = served_.extract(def.uid);
-  if (found.empty()) return drop_group(def);
+  if (found.empty()) {
+    dead_letters_.forget(def.uid, DeadLetters::Why::deleted);
+    return drop_group(def);
+  }
   const auto& queue = found.mapped();
   remember(*queue);
   const QueueStats left = def.delays ? queue->stats() : QueueStats();

@@ -199,4 +199,6 @@ def test_the_log_counts_the_dead_letters_that_end_with_their_queue(bed):
         channel.basic_publish("", "q", str(n), PERSISTENT)
         channel.basic_reject(channel.basic_get("q")[0].delivery_tag, requeue=False)
     channel.queue_delete("q")
-    bed.await_log("n1", "queue 'q' in vhost '/' was deleted with 3 unsent dead letters")
+    remainder, = bed.rows("n1", "list_queues", "name")
+    eq(channel.queue_delete(remainder["name"]).method.message_count, 3)
+    bed.await_log("n1", "-q' in vhost '/' was deleted with 3 unsent dead letters")

@@ -1,6 +1,8 @@
 """The messages that a queue owes another one arrive, although queues are deleted or unavailable."""
 
-from harness import case, eq, until
+from harness import case, check, eq, until
+from test_backup import backup
+from test_out_of_service import fail
 from traffic import PERSISTENT
 
 TO_TARGET = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "target"}
@@ -28,3 +30,43 @@ def test_a_quorum_queue_takes_a_dead_letter_above_its_limit_for_publishes(bed):
     reject(channel, bytes(48 << 20))
     await_lengths(bed, {"source": 0, "target": 1})
     eq(len(channel.basic_get("target")[2]), 48 << 20)
+
+
+def leave_remainder(bed, host):
+    """A policy gives the source its dead letter exchange, and is removed after the deletion."""
+    bed.ctl("n1", "set_policy", "dead", "^source$",
+            '{"dead-letter-exchange": "", "dead-letter-routing-key": "target"}')
+    owner = bed.channel("n1")
+    for name in ("source", "target"):
+        owner.queue_declare(name, durable=True)
+    channel = bed.channel(host, confirm=True)
+    fail(bed, "n1", "target")
+    reject(channel, "a", "b")
+    idle = bed.channel(host)
+    idle.basic_consume("source", lambda *_: None)
+    channel.queue_delete("source")
+    until(lambda: idle.connection.process_data_events(0.05) or not idle.consumer_tags, "the consumer ends")
+    bed.ctl("n1", "clear_policy", "dead")
+    name, = set(lengths(bed)) - {"target"}
+    check(name.startswith("amq.deleted-") and name.endswith("-source"), name)
+    return name
+
+
+@case(weight=15, oracle=False, steady=False)
+def test_a_remainder_outlasts_a_restart_of_all_nodes(bed):
+    leave_remainder(bed, "n2")
+    bed.channel("n3").queue_declare("source", durable=True)
+    bed.power_off("n1", "n2", "n3")
+    bed.start("n1", "n2", "n3")
+    await_lengths(bed, {"source": 0, "target": 2})
+    eq(sorted(bed.drain("n2", "target")), ["a", "b"])
+
+
+@case(1, weight=8, oracle=False, steady=False)
+def test_a_restored_remainder_sends_its_dead_letters(bed):
+    name = leave_remainder(bed, "n1")
+    backup(bed, "n1", "create remainder.bak --queue 'source$'")
+    bed.ctl("n1", "delete_queue", name)
+    bed.ctl("n1", "retry_queue", "target")
+    backup(bed, "n1", "restore remainder.bak")
+    await_lengths(bed, {"target": 2})

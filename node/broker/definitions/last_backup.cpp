@@ -50,6 +50,12 @@ std::optional<std::string> unfinished_restore(const metadata::Catalogue& catalog
   return std::string(run->get_string());
 }
 
+bool has_unfinished_restore(const metadata::Catalogue& catalogue) {
+  const auto& parameters = catalogue.global_parameters();
+  const auto first = parameters.lower_bound(restore_parameter({}));
+  return first != parameters.end() && first->first.starts_with(kRestoreParameterPrefix);
+}
+
 metadata::Command record_restore(std::string_view key, std::string_view run) {
   return metadata::PutParameter{
       {"", "", restore_parameter(key), boost::json::serialize(boost::json::value(run))}};

@@ -31,6 +31,7 @@ metadata::Command record_backup(const LastBackup& backup);
 /// on where it stopped.
 std::optional<std::string> unfinished_restore(const metadata::Catalogue& catalogue,
                                               std::string_view key);
+bool has_unfinished_restore(const metadata::Catalogue& catalogue);
 metadata::Command record_restore(std::string_view key, std::string_view run);
 metadata::Command forget_restore(std::string_view key);
 

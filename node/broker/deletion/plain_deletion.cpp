@@ -1,7 +1,9 @@
 #include "node/broker/deletion/plain_deletion.h"
 
+#include <string>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/queues/atomic_commit.h"
@@ -15,6 +17,7 @@ struct PlainDeletion {
   std::shared_ptr<QueueEndpoint> queue;
   DeleteIf condition;
   QueueDeleter::Done done;
+  std::string name{queue->def().name};
   int leaders_left{3};  ///< the further leaders whose dead letters are awaited
 
   void start() const {
@@ -42,26 +45,27 @@ struct PlainDeletion {
     if (const QueueError refused = refusal(depth); refused != QueueError::none)
       return done({refused, {}, messages});
     const metadata::QueueDef& def = queue->def();
-    if (depth.error == QueueError::home_down || !may_await_letters(broker, def.uid))
-      return propose(messages);
-    auto go_on = [self = *this, messages](bool is_served) mutable {
+    if (depth.error == QueueError::home_down ||
+        (!AtomicCommit::takes_part(def) && !may_await_letters(broker, def.uid)))
+      return propose(messages, false);
+    await_letters(broker, def, true, [self = *this, messages](Asked<bool> remains) mutable {
       if (self.condition.requester.has_gone()) return self.done({QueueError::expired, {}, 0});
-      if (is_served || !self.is_listed() || self.leaders_left-- == 0) return self.propose(messages);
+      if (remains.error != QueueError::home_down || !self.is_listed() || self.leaders_left-- == 0)
+        return self.propose(messages, remains.value);
       self.start();
-    };
-    const pipe::MemberId home = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
-    if (home == 0 || home == broker.options().self)
-      return broker.queue_deleter().debts().wait(def.uid, std::move(go_on));
-    broker.pipes().remote(def, home)->await_letters(std::move(go_on));
+    });
   }
 
-  void propose(std::uint64_t messages) const {
+  void propose(std::uint64_t messages, bool leaves_remainder) const {
     const metadata::QueueDef& def = queue->def();
+    // Another deletion has come first. This one must not discard the remainder of that one.
+    if (def.name != name) return done({});
     const auto answer = [done = done, messages](const Result<void>& result) {
       const bool was_gone = !result && result.error().code == Errc::not_found;
       done({QueueError::none, was_gone ? Result<void>{} : result, messages});
     };
-    broker.apply(metadata::DeleteQueue{def.vhost, def.name, def.uid}, answer, condition.requester);
+    broker.apply(broker.queue_deleter().debts().deletion_of(def, leaves_remainder), answer,
+                 condition.requester);
   }
 };
 
@@ -75,6 +79,23 @@ bool may_await_letters(Broker& broker, metadata::QueueUid uid) {
       (!broker.queues().served(uid) || broker.queue_deleter().debts().owes_letters(uid)))
     return true;
   return obeyed_settings(broker, *def, broker.policies_for(*def)).dead_letter_exchange.has_value();
+}
+
+void await_letters(Broker& broker, const metadata::QueueDef& def, bool precedes_deletion,
+                   std::function<void(Asked<bool>)> done) {
+  const pipe::MemberId home = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
+  if (home != 0 && home != broker.options().self) {
+    const bool may_remain =
+        precedes_deletion && broker.catalogue().has_flag(Feature::lasting_transfers);
+    return broker.pipes().remote(def, home)->await_letters(
+        may_remain ? pipe::Question::deletion : pipe::Question::letters_sent, std::move(done));
+  }
+  QueueDebts& debts = broker.queue_deleter().debts();
+  debts.wait(def.uid,
+             [&debts, uid = def.uid, precedes_deletion, done = std::move(done)](bool is_served) {
+               if (!is_served) return done({false, QueueError::home_down});
+               done({precedes_deletion && debts.expect_deletion(uid)});
+             });
 }
 
 void propose_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,

@@ -5,9 +5,12 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "base/feature_list.h"
 #include "base/memory/memory_account.h"
 #include "base/turn/debts.h"
+#include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
+#include "node/broker/obeyed_settings.h"
 #include "node/broker/publish_holds.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
@@ -18,6 +21,7 @@ namespace {
 constexpr Millis kLetterPatienceMs = 10'000;  // outlasts an election in the target's Raft group
 constexpr Debts::Kind kOwedSettlements{"waiting settlements", Debts::kEndless};
 constexpr Debts::Kind kOwedCommits{"unfinished commits", Debts::kEndless};
+constexpr Debts::Kind kOwedMovingCommits{"commits on their way", kLetterPatienceMs};
 constexpr Debts::Kind kOwedDepartures{"messages that may be due", kLetterPatienceMs};
 constexpr Debts::Kind kOwedLetters{"unsent dead letters", kLetterPatienceMs};
 constexpr Debts::Kind kOwedHeldLetters{"held dead letters", Debts::kEndless};
@@ -26,6 +30,29 @@ constexpr int kLetterSyncs = 4;
 constexpr Millis kLetterReviewMs = 20;
 constexpr Bound<std::size_t> kWaitsPerTurn{"reviewed queue debts", 64, 1};
 constexpr std::uint64_t kLetterWaitBytes = 1'024;  // an estimate, with the request in `done`
+
+bool has_remainders(const Broker& broker) {
+  return broker.catalogue().has_flag(Feature::lasting_transfers);
+}
+
+/// No policy applies to a remainder, so its arguments take the place of the queue's policies.
+FieldTable remainder_arguments(const metadata::QueueDef& def, const QueueSettings& settings) {
+  FieldTable arguments;
+  arguments.set(std::string(metadata::kRemainderArgument), FieldValue(def.name));
+  if (!settings.dead_letter_exchange) return arguments;
+  const auto keep = [&arguments](const char* name, const auto& value) {
+    if (value) arguments.set(name, FieldValue(*value));
+  };
+  keep("x-dead-letter-exchange", settings.dead_letter_exchange);
+  keep("x-dead-letter-routing-key", settings.dead_letter_routing_key);
+  keep("x-message-ttl", settings.message_ttl_ms);
+  keep("x-max-length", settings.max_length);
+  keep("x-max-length-bytes", settings.max_length_bytes);
+  arguments.set("x-overflow", FieldValue(overflow_name(settings.overflow)));
+  if (settings.dead_letter_at_least_once)
+    arguments.set("x-dead-letter-strategy", FieldValue("at-least-once"));
+  return arguments;
+}
 
 }  // namespace
 
@@ -38,10 +65,11 @@ class QueueDebts::Wait {
         done(std::move(done)),
         broker_(broker),
         cause_(cause),
+        may_remain_(has_remainders(broker)),
         commits_end_(queue.lock()->next_position()),
         charge_(broker.memory().account(MemoryUse::connections), kLetterWaitBytes) {
     debts_.add(kOwedSettlements, [this] { return settlements_; });
-    debts_.add(kOwedCommits, [this] { return commits_; });
+    debts_.add(may_remain_ ? kOwedMovingCommits : kOwedCommits, [this] { return commits_; });
     debts_.add(kOwedDepartures, [this] { return departures_; });
     debts_.add(kOwedLetters, [this] { return letters_; });
     debts_.add(kOwedHeldLetters, [this] { return held_; });
@@ -76,8 +104,9 @@ class QueueDebts::Wait {
   void measure(Queue& source) {
     const OwedLetters owed = ServedContents::owed_letters(source);
     if (cause_ == Cause::unused) held_ = broker_.alarms().holds().held_letters(uid);
-    commits_ = ServedContents::owed_commits(source, commits_end_);
-    if (commits_ != 0) return;  // They may reject deliveries, whose dead letters are awaited next.
+    commits_ = ServedContents::owed_commits(source, commits_end_, !may_remain_);
+    // They may reject deliveries, whose dead letters are awaited next.
+    if (commits_ != 0 && !may_remain_) return;
     dying_ = owed.span ? owed.dying : 0;
     if (!end_) measure_first_phase(source, owed);
     if (settlements_ + departures_ == 0) measure_letters(owed);
@@ -116,6 +145,7 @@ class QueueDebts::Wait {
 
   Broker& broker_;
   const Cause cause_;
+  const bool may_remain_;
   const std::uint64_t commits_end_;
   MemoryCharge charge_;
   Debts debts_;
@@ -134,9 +164,10 @@ QueueDebts::~QueueDebts() = default;
 
 bool QueueDebts::owes_letters(metadata::QueueUid uid, Cause cause) const {
   const auto queue = broker_.queues().queue(uid);
-  if (!queue) return false;
+  if (!queue || queue->settings().is_remainder) return false;
   if (cause == Cause::unused && broker_.alarms().holds().held_letters(uid) != 0) return true;
-  if (ServedContents::owed_commits(*queue, queue->next_position()) != 0) return true;
+  if (ServedContents::owed_commits(*queue, queue->next_position(), !has_remainders(broker_)) != 0)
+    return true;
   const OwedLetters owed = ServedContents::owed_letters(*queue);
   if (owed.settlements != 0 || owed.may_be_due != 0) return true;
   if (!owed.span) return false;
@@ -177,7 +208,7 @@ void QueueDebts::review_some() {
     if (is_served && wait->has_given_up(kOwedLetters))
       if (const auto span = ServedContents::owed_letters(*queue).span)
         stuck_[wait->uid] = {span->first, span->end};
-    if (is_served && wait->has_given_up(kOwedDepartures))
+    if (is_served && wait->has_given_up(kOwedDepartures) && !needs_remainder(wait->uid))
       broker_.log().warning(LogArea::queue,
                             "the deletion of queue '{}' in vhost '{}' no longer waits for messages "
                             "that are due to become dead letters, because none of them has left",
@@ -186,6 +217,37 @@ void QueueDebts::review_some() {
     wait->done(is_served);
     broker_.env().want_turn();
   }
+}
+
+bool QueueDebts::needs_remainder(metadata::QueueUid uid) const {
+  const auto queue = broker_.queues().queue(uid);
+  return queue && queue->def().moves() && !queue->def().delays && has_remainders(broker_) &&
+         !queue->settings().is_remainder && ServedContents::owes_messages(*queue);
+}
+
+bool QueueDebts::expect_deletion(metadata::QueueUid uid) {
+  const auto queue = broker_.queues().queue(uid);
+  if (queue && queue->def().moves() && !ServedContents::owes_messages(*queue))
+    ServedContents::expect_deletion(*queue);
+  return needs_remainder(uid);
+}
+
+metadata::DeleteQueue QueueDebts::deletion_of(const metadata::QueueDef& def,
+                                              bool leaves_remainder) const {
+  metadata::DeleteQueue command{def.vhost, def.name, def.uid};
+  if (leaves_remainder)
+    command.remainder =
+        remainder_arguments(def, obeyed_settings(broker_, def, broker_.policies_for(def)));
+  return command;
+}
+
+void QueueDebts::on_remainder(const metadata::QueueDef& def) {
+  stuck_.erase(def.uid);
+  if (!broker_.queues().served(def.uid)) return;
+  broker_.log().info(LogArea::queue,
+                     "queue '{}' in vhost '{}' was deleted while it owed messages to other queues; "
+                     "it stays as '{}' until they have arrived",
+                     metadata::declared_name(def), def.vhost, def.name);
 }
 
 void QueueDebts::on_deleted(const metadata::QueueDef& def) {

@@ -9,18 +9,18 @@
 #include <set>
 
 #include "base/clock.h"
-#include "cluster/metadata/types.h"
+#include "cluster/metadata/catalogue.h"
 
 namespace warren::broker {
 
 class Broker;
 
-/// A wait begins with the commits that the queue has decided, however long their targets take. It
-/// then has two phases. The queue first carries out its waiting settlements, and removes the
-/// messages that have expired or exceed its length limit. It then sends the dead letters that it
-/// has at that moment. Later deaths of newer messages do not prolong the wait.
-/// A letter that has been refused is not awaited, and neither is work that has stopped moving,
-/// because a target that never returns must not make its source undeletable.
+/// A wait begins with the commits that the queue has decided, and then has two phases. The queue
+/// first carries out its waiting settlements, and removes the messages that have expired or exceed
+/// its length limit. It then sends the dead letters that it has at that moment. Later deaths of
+/// newer messages do not prolong the wait.
+/// Work that has been refused or has stopped moving is not awaited, because a target that never
+/// returns must not make its source undeletable. A replicated queue leaves it to its remainder.
 /// Owner: the broker's thread.
 class QueueDebts {
  public:
@@ -42,6 +42,14 @@ class QueueDebts {
   bool empty() const { return waits_.empty(); }
   /// The most messages that the awaited queues may still turn into dead letters.
   std::uint64_t awaited_messages() const { return awaited_messages_; }
+  /// Whether a deletion would now have to leave a remainder. Only the queue's leader knows that.
+  bool needs_remainder(metadata::QueueUid uid) const;
+  /// Returns needs_remainder(), and keeps a false answer true for the time that a deletion takes.
+  bool expect_deletion(metadata::QueueUid uid);
+  /// The command that deletes the queue. A remainder keeps the settings that make its dead letters.
+  metadata::DeleteQueue deletion_of(const metadata::QueueDef& def, bool leaves_remainder) const;
+  /// Logs the beginning of a remainder.
+  void on_remainder(const metadata::QueueDef& def);
   /// Logs how many dead letters end with a deleted queue. Requires: Queues::drop() follows.
   void on_deleted(const metadata::QueueDef& def);
 

@@ -6,7 +6,9 @@
 
 #include "base/audit.h"
 #include "base/bound.h"
+#include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
+#include "node/broker/definitions/last_backup.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
@@ -33,7 +35,7 @@ std::vector<AuditLine> lines_of_unused(Broker& broker,
   for (const auto uid : uids) {
     const auto queue = broker.queues().served(uid);
     const metadata::QueueDef& def = queue->def();
-    if (!def.durable || def.exclusive) continue;
+    if (!def.durable || def.exclusive || metadata::is_remainder(def)) continue;
     lines.emplace_back("delete_queue")
         .add("vhost", def.vhost)
         .add("name", def.name)
@@ -58,9 +60,9 @@ QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth) {
 
 // ---- deleting ----------------------------------------------------------------
 
-void QueueDeleter::end(std::vector<metadata::QueueUid> uids) {
+void QueueDeleter::end(const std::vector<metadata::QueueUid>& uids) {
   for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
-  propose(std::move(uids), ignoring_result({}));
+  propose(uids, ignoring_result({}));
 }
 
 void QueueDeleter::end_exclusive(std::uint64_t connection, std::set<metadata::QueueUid> uids,
@@ -100,7 +102,10 @@ void QueueDeleter::end_portion(std::uint64_t connection) {
 }
 
 void QueueDeleter::end_unused(metadata::QueueUid uid) {
-  const auto* def = sending_.empty() ? nullptr : broker_.catalogue().find_queue(uid);
+  const auto* def = broker_.catalogue().find_queue(uid);
+  // A restore declares a remainder some time before it loads the messages.
+  if (def != nullptr && metadata::is_remainder(*def) && has_unfinished_restore(broker_.catalogue()))
+    return;
   if (const auto wait = sending_.find(uid);
       def != nullptr && def->auto_delete && wait != sending_.end()) {
     if (wait->second == Sending::done)
@@ -221,8 +226,8 @@ void QueueDeleter::judge(bool agreed) {
   for (const auto uid : over) close(uid);
   for (const auto uid : used) tell(uid);  // a waiting client may use any queue at once
   if (!over.empty())
-    propose(std::move(over), [&log = broker_.log(), lines = std::move(lines),
-                              ended = std::move(ended)](const Result<void>& result) {
+    propose(over, [&log = broker_.log(), lines = std::move(lines),
+                   ended = std::move(ended)](const Result<void>& result) {
       const Actor actor{kInternalUser, {}, "broker"};
       for (const AuditLine& line : lines)
         result ? line.write(log, actor) : line.write_failed(log, actor, result.error().code);
@@ -297,7 +302,7 @@ void QueueDeleter::end_after_letters(std::vector<metadata::QueueUid> uids, Propo
   std::vector<metadata::QueueUid> owing;
   for (const auto uid : uids)
     if (debts_.owes_letters(uid)) owing.push_back(uid);
-  if (owing.empty()) return propose(std::move(uids), std::move(done));
+  if (owing.empty()) return propose(uids, std::move(done));
   struct Portion {
     std::vector<metadata::QueueUid> uids;
     Proposed done;
@@ -307,25 +312,43 @@ void QueueDeleter::end_after_letters(std::vector<metadata::QueueUid> uids, Propo
       std::make_shared<Portion>(Portion{std::move(uids), std::move(done), owing.size()});
   for (const auto uid : owing)
     debts_.wait(uid, [this, portion](bool) {
-      if (--portion->awaited == 0) propose(std::move(portion->uids), std::move(portion->done));
+      if (--portion->awaited == 0) propose(portion->uids, std::move(portion->done));
     });
 }
 
-void QueueDeleter::propose(std::vector<metadata::QueueUid> uids, Proposed done) {
-  const metadata::DeleteQueues command{uids};
+/// Proposes the deletions of the queues that leave remainders, and then those of the others.
+void QueueDeleter::propose_remainders(std::vector<metadata::QueueUid> uids, Proposed done) {
+  std::vector<metadata::Command> commands;
+  std::erase_if(uids, [&](metadata::QueueUid uid) {
+    if (!debts_.needs_remainder(uid)) return false;
+    commands.emplace_back(debts_.deletion_of(broker_.queues().served(uid)->def(), true));
+    return true;
+  });
+  const metadata::DeleteQueues others{std::move(uids)};
+  if (commands.empty()) return broker_.apply(others, std::move(done));
+  broker_.env().propose(
+      std::move(commands),
+      [this, others, done = std::move(done)](const std::vector<Result<void>>& results) {
+        for (const Result<void>& result : results)
+          if (!result && result.error().code != Errc::not_found) return done(result);
+        others.uids.empty() ? done({}) : broker_.apply(others, done);
+      },
+      {});
+}
+
+void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed done) {
   broker_.work().budget().pay(kQueueEndCost * std::ssize(uids));
-  broker_.apply(command,
-                [this, uids = std::move(uids), done = std::move(done)](const Result<void>& result) {
-                  if (!result) {
-                    for (const auto uid : uids)
-                      if (const auto found = ending_.find(uid); found != ending_.end())
-                        found->second = State::stuck;
-                    if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
-                    arm();
-                  }
-                  for (const auto uid : uids) tell(uid);
-                  done(result);
-                });
+  propose_remainders(uids, [this, uids, done = std::move(done)](const Result<void>& result) {
+    if (!result) {
+      for (const auto uid : uids)
+        if (const auto found = ending_.find(uid); found != ending_.end())
+          found->second = State::stuck;
+      if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
+      arm();
+    }
+    for (const auto uid : uids) tell(uid);
+    done(result);
+  });
 }
 
 // ---- waiting for a deletion --------------------------------------------------
@@ -378,7 +401,7 @@ void QueueDeleter::left(metadata::QueueUid uid) {
   if (ending_.erase(uid) == 0) return;
   const auto* def = broker_.catalogue().find_queue(uid);
   VhostRuntime* vhost = def == nullptr ? nullptr : broker_.vhost(def->vhost);
-  if (vhost != nullptr) vhost->router.put_queue(def->name, uid);
+  if (vhost != nullptr && !metadata::is_remainder(*def)) vhost->router.put_queue(def->name, uid);
 }
 
 /// The extra time that slow discs add to a deletion. Nothing is being written for an orphaned
@@ -414,7 +437,7 @@ void QueueDeleter::propose_stuck(Millis now) {
       if (std::exchange(closed.state, State::closed) == State::stuck) end_portion_soon(connection);
   };
   if (portions.empty()) resume({});
-  for (auto& uids : portions) propose(std::move(uids), resume);
+  for (const auto& uids : portions) propose(uids, resume);
 }
 
 void QueueDeleter::on_timer(Millis now) {

@@ -38,7 +38,7 @@ class QueueDeleter {
   std::uint64_t awaited_messages() const;
 
   /// Deletes a few queues unconditionally, and without a wait for their dead letters.
-  void end(std::vector<metadata::QueueUid> uids);
+  void end(const std::vector<metadata::QueueUid>& uids);
   /// Deletes all exclusive queues of a closed connection. They count as closed at once, and are
   /// deleted in portions, one after the other. Calls `done` when they are gone or cannot be deleted
   /// now.
@@ -99,7 +99,8 @@ class QueueDeleter {
   void judge_after_letters(Asked asked);
   void close(metadata::QueueUid uid);
   using Proposed = std::function<void(const Result<void>&)>;
-  void propose(std::vector<metadata::QueueUid> uids, Proposed done);
+  void propose(const std::vector<metadata::QueueUid>& uids, Proposed done);
+  void propose_remainders(std::vector<metadata::QueueUid> uids, Proposed done);
   void end_after_letters(std::vector<metadata::QueueUid> uids, Proposed done);
   bool has_sent_letters(metadata::QueueUid uid);
   bool is_sending(metadata::QueueUid uid) const;

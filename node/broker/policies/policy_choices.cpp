@@ -1,10 +1,12 @@
 #include "node/broker/policies/policy_choices.h"
 
+#include "cluster/metadata/remainder.h"
+
 namespace warren::broker {
 
 AppliedPolicies PolicyChoices::of(const metadata::QueueDef& def) {
   const metadata::Vhost* vhost = catalogue_.find_vhost(def.vhost);
-  if (vhost == nullptr || def.delays ||
+  if (vhost == nullptr || def.delays || metadata::is_remainder(def) ||
       (vhost->policies.empty() && vhost->operator_policies.empty()))
     return {};
   if (def.uid == 0) return index_.choose(*vhost, def);  // It is not declared yet.

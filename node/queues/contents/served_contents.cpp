@@ -50,10 +50,19 @@ OwedLetters ServedContents::owed_letters(Queue& queue) {
   return owed;
 }
 
-std::uint64_t ServedContents::owed_commits(Queue& queue, Position end) {
+std::uint64_t ServedContents::owed_commits(Queue& queue, Position end, bool with_refused) {
   return queue.over() || queue.ledger_.failed()
              ? 0
-             : queue.dispatcher_.unready().outbox().decided_below(end);
+             : queue.dispatcher_.unready().outbox().decided_below(end, with_refused);
+}
+
+bool ServedContents::owes_messages(Queue& queue) {
+  return !queue.over() && !queue.ledger_.failed() && !queue.settings().passive &&
+         (queue.take_over_ || queue.dispatcher_.lifetime().owes_messages());
+}
+
+void ServedContents::expect_deletion(Queue& queue) {
+  if (!queue.over()) queue.dispatcher_.unready().outbox().expect_deletion();
 }
 
 void ServedContents::doubt_departures(Queue& queue) {

@@ -43,8 +43,13 @@ class ServedContents final : public ContentsSource {
   /// Whether the queue keeps dead letters that have failed to arrive and wait for another attempt.
   static bool has_refused_dead_letters(Queue& queue);
   static OwedLetters owed_letters(Queue& queue);
-  /// The commits that were decided below `end`, and have not reached all their targets.
-  static std::uint64_t owed_commits(Queue& queue, Position end);
+  /// The commits that were decided below `end`, and have not reached all their targets. Those that
+  /// a target has refused count only `with_refused`.
+  static std::uint64_t owed_commits(Queue& queue, Position end, bool with_refused);
+  /// As QueueLifetime::owes_messages. A queue that is being taken over may owe some.
+  static bool owes_messages(Queue& queue);
+  /// As ParcelCourier::expect_deletion. Requires: !owes_messages().
+  static void expect_deletion(Queue& queue);
   /// Sets OwedLetters::is_behind. A pump must follow.
   static void doubt_departures(Queue& queue);
   /// The number of dead letters that would not go on without their queue.

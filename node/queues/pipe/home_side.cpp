@@ -371,7 +371,7 @@ bool HomeSide::on_ask(In& in, Op op) {
     pending.set_id({peer_, incarnation_, in.num()});
   }
   if (!in.ok()) return false;
-  if (what < 1 || what > static_cast<std::uint8_t>(Question::letters_sent)) {
+  if (what < 1 || what > static_cast<std::uint8_t>(Question::deletion)) {
     note_refusal("an unknown request");
     answer(request, QueueError::unsupported);
     return true;
@@ -379,9 +379,11 @@ bool HomeSide::on_ask(In& in, Op op) {
   in_session(uid, [this, request, uid, pending, question = static_cast<Question>(what)](const auto& queue) {
     if (!queue) return answer(request, missing(uid));
     if (pending.is_abandoned()) return answer(request, QueueError::expired);
-    if (question == Question::letters_sent)
-      return host_.await_letters(uid, [this, request, session = session_](bool is_served) {
-        if (session == session_) answer(request, is_served ? QueueError::none : QueueError::home_down);
+    if (question >= Question::letters_sent)
+      return host_.await_letters(uid, [this, request, uid, question, session = session_](bool is_served) {
+        if (session != session_) return;
+        const bool remains = is_served && question == Question::deletion && host_.expect_deletion(uid);
+        answer(request, is_served ? QueueError::none : QueueError::home_down, remains ? "\x01" : "");
       });
     if (question >= Question::end_unused) return end_queue(request, uid, question, pending.requester());
     if (question == Question::depth) return answer_depth(request, uid);

@@ -122,6 +122,8 @@ class PipeHost {
   virtual void when_judged(metadata::QueueUid, std::function<void()> done) = 0;
   /// As QueueDebts::wait().
   virtual void await_letters(metadata::QueueUid, std::function<void(bool is_served)> done) = 0;
+  /// As QueueDebts::expect_deletion().
+  virtual bool expect_deletion(metadata::QueueUid) { return false; }
   /// A client of another node wants a queue of this one deleted if the condition holds.
   virtual void end_queue(metadata::QueueUid, DeleteIf, std::function<void(const QueueDeletion&)> done) = 0;
 

@@ -89,10 +89,9 @@ void RemoteQueue::ask_settled(std::function<void(Asked<bool>)> done) {
   ask<bool>(Question::settled, std::move(done), [](In&) { return true; });
 }
 
-void RemoteQueue::await_letters(std::function<void(bool)> done) {
-  if (!side_.link().open()) return done(true);
-  tell(Question::letters_sent,
-       [done = std::move(done)](QueueError error) { done(error != QueueError::home_down); });
+void RemoteQueue::await_letters(Question question, std::function<void(Asked<bool>)> done) {
+  if (!side_.link().open()) return done({false});
+  ask<bool>(question, std::move(done), [](In& in) { return !in.at_end(); });
 }
 
 void RemoteQueue::ask_depth(std::function<void(Asked<QueueDepth>)> done) {

@@ -44,9 +44,9 @@ class RemoteQueue final : public QueueEndpoint {
   void ask_depth(std::function<void(Asked<QueueDepth>)> done) override;
   void ask_stats(std::function<void(Asked<QueueStats>)> done) override;
   void ask_consumers(std::function<void(Asked<std::vector<ConsumerInfo>>)> done) override;
-  /// As PipeHost::await_letters(). A node without a session is not awaited. `done` may outlive
-  /// this object.
-  void await_letters(std::function<void(bool is_served)> done);
+  /// Asks Question::letters_sent or Question::deletion. A node without a session is not awaited.
+  /// `done` may outlive this object.
+  void await_letters(Question question, std::function<void(Asked<bool> remains)> done);
   void touched() override { tell(Question::touched); }
   /// The same; `done` hears whether the queue did.
   void touch(std::function<void(QueueError)> done) { tell(Question::touched, std::move(done)); }

@@ -51,6 +51,7 @@ QueueError Dispatcher::why_shut_out() const {
 // ---- listings -----------------------------------------------------------------------------------
 
 QueueDepth Dispatcher::depth() const {
+  if (state_.settings->is_remainder) return {lifetime_.owed_count(), 0};  // as its deletion counts them
   std::uint64_t ready = unready_.waiting_count() + unready_.returns().returning();
   // Messages over the limit are dropped at the end of this turn, so they are not counted now.
   if (state_.settings->overflow == Overflow::drop_head && state_.settings->max_length &&

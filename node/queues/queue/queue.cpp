@@ -82,11 +82,11 @@ void Queue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
 Queue::Intake Queue::take(PublishBatch& batch, std::span<const RecordRef> records) {
   if (dispatcher_.enqueuer().holds_up(batch, records)) return Intake::taken;
   if (batch.origin.sequence != 0 && came_before(batch, records)) return Intake::answered;
-  if (closed_ || host_.refuses_client(batch, records) || dispatcher_.enqueuer().would_overtake(batch, records) ||
+  if (is_closed() || host_.refuses_client(batch, records) || dispatcher_.enqueuer().would_overtake(batch, records) ||
       (ledger_.log() != nullptr && !ledger_.log()->takes(batch, records))) [[unlikely]] {
     if (batch.origin.sequence != 0) ledger_.repeats().producers().refused(batch.origin);
     dispatcher_.enqueuer().note_refusal(batch, records);
-    batch.reject(records, def_->uid, closed_ ? RefusalReason::unavailable : RefusalReason::outage);
+    batch.reject(records, def_->uid, is_closed() ? RefusalReason::unavailable : RefusalReason::outage);
     batch.answered();
     return Intake::answered;
   }
@@ -154,7 +154,7 @@ void Queue::publish_held_up() {
 
 QueueError Queue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   update_settings();
-  if (over() || closed_) return why_gone();
+  if (over() || is_closed()) return why_gone();
   const HolderId holder = spec.holder;
   QueueError error = QueueError::none;
   change([&] { error = dispatcher_.subscribe(std::move(spec), sink); });
@@ -176,7 +176,7 @@ void Queue::resume(HolderId holder) {
 
 void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) {
   update_settings();
-  if (over() || closed_) {
+  if (over() || is_closed()) {
     GetResult gone;
     gone.error = why_gone();
     return done(gone);
@@ -301,7 +301,7 @@ Peeked Queue::look(Position from, const std::function<void(const Delivery&)>& sh
 Browser Queue::browser() {
   update_settings();
   if (over()) return {};
-  return {dispatcher_, !closed_ && !take_over_ && !settings_->passive, [this] { after(); }};
+  return {dispatcher_, !is_closed() && !take_over_ && !settings_->passive, [this] { after(); }};
 }
 
 QueueStats Queue::stats() const {
@@ -438,7 +438,7 @@ void Queue::review(ReviewReads& reads) {
     if (ledger_.marks().is_durable()) RosterKeeper(dispatcher_).remove_departed();
     const auto& groups = dispatcher_.state().groups;
     const RecentPublishes* const window = dispatcher_.enqueuer().window();
-    if ((groups && groups->review()) || (window != nullptr && window->has_outdated())) {
+    if (settings_->is_remainder || (groups && groups->review()) || (window != nullptr && window->has_outdated())) {
       dispatcher_.ask_pump();
       after();
     }

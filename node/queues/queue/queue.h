@@ -82,7 +82,7 @@ class Queue final : public ServedQueue {
   void apply_settings(QueueSettings settings) override;
   bool life_is_over() const override {
     update_settings();
-    return !has_failed() && dispatcher_.lifetime().is_over();
+    return !has_failed() && !(take_over_ && settings_->is_remainder) && dispatcher_.lifetime().is_over();
   }
   void close() override { closed_ = true; }
   void on_deleted() override;
@@ -163,6 +163,7 @@ class Queue final : public ServedQueue {
   bool came_before(PublishBatch& batch, std::span<const RecordRef> records);
   /// Deleted, deposed or failed.
   bool over() const { return over_ != QueueError::none; }
+  bool is_closed() const { return closed_ || settings_->is_remainder; }
   bool deposed() const { return over_ == QueueError::home_down; }
   QueueError why_deposed() const override { return deposed() ? over_ : QueueError::none; }
   QueueError why_gone() const { return over() ? over_ : QueueError::gone; }

@@ -89,6 +89,7 @@ struct QueueSettings {
   bool paused{false};  ///< when it is made; ServedQueue::set_paused says it from then on
   bool passive{false};  ///< no message leaves, except by a mirror's load (node/queues/contents)
   bool inert{false};  ///< a restored copy: no message expires, and the queue is not deleted when unused
+  bool is_remainder{false};  ///< it is deleted, takes no clients, and ends when it has sent what it owes
 
   bool operator==(const QueueSettings&) const = default;
 };

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/metadata/remainder.h"
 #include "node/clients/transaction_commit.h"
 #include "node/queues/atomic_commit.h"
 #include "tests/node/broker/broker_fixture.h"
@@ -43,8 +44,43 @@ class OwedMessagesTest : public BrokerTest {
       advance(1'000);
     }
   }
+  /// The name of the only remainder, or nothing.
+  std::string remainder() const {
+    for (const auto& [name, def] : broker_->catalogue().find_vhost("/")->queues)
+      if (metadata::is_remainder(def)) return name;
+    return {};
+  }
+  QueueDeletion delete_queue(std::string_view name, const DeleteIf& condition = {}) {
+    std::optional<QueueDeletion> end;
+    broker_->delete_queue(broker_->endpoint("/", name), condition,
+                          [&end](const QueueDeletion& result) { end = result; });
+    for (int n = 0; n < 3; ++n) sync();
+    return end.value();
+  }
+  void leave_remainder() {
+    set_refusing("failed", true);
+    reject_job();
+    publish(client_, "jobs", "waiting");
+    sync();
+    EXPECT_EQ(delete_queue("jobs").messages, 1U);
+    ASSERT_NE(remainder(), "");
+  }
+  /// Commits three large messages to `jobs`, which becomes the anchor, and to `copies`.
+  void begin_commit() {
+    declare(client_, "copies");
+    for (const char* queue : {"jobs", "copies"}) bind(client_, queue, "amq.fanout", "");
+    call(committer_, 1, amqp::TxSelect{});
+    for (int n = 0; n < 3; ++n)
+      committer_.send(publish_frame(1, Pub{"amq.fanout", "", std::string(300'000, 'm')}));
+  }
+  /// Stores everything except the changes of the metadata.
+  void sync_queues() {
+    for (int n = 0; n < 20; ++n)
+      for (const char* queue : {"jobs", "copies"}) sync_queue(queue);
+  }
 
   TestClient& client_{connect()};
+  TestClient& committer_{connect()};
 };
 
 TEST_F(OwedMessagesTest, ARefusedLetterReachesItsTargetAfterItsExchangeIsDeleted) {
@@ -67,6 +103,78 @@ TEST_F(OwedMessagesTest, ARefusedLetterEndsWithItsTarget) {
   apply(metadata::DeleteQueue{"/", "failed"});
   pass_seconds(2);
   EXPECT_EQ(unacked("jobs"), 0U);
+}
+
+TEST_F(OwedMessagesTest, AQueueThatOwesNothingLeavesNoRemainder) {
+  reject_job();
+  delete_queue("jobs");
+  EXPECT_EQ(remainder(), "");
+  EXPECT_EQ(ready("failed"), 1U);
+}
+
+TEST_F(OwedMessagesTest, ARemainderFreesTheNameAndEndsWhenItsLetterHasArrived) {
+  leave_remainder();
+  EXPECT_EQ(ready(remainder()), 0U);
+  EXPECT_EQ(unacked(remainder()), 1U);
+  declare(client_, "jobs");
+  publish(client_, "jobs", "new");
+  publish(client_, remainder(), "stray");
+  set_refusing("failed", false);
+  pass_seconds(3);
+  EXPECT_EQ(remainder(), "");
+  EXPECT_EQ(ready("jobs"), 1U);
+  ASSERT_EQ(ready("failed"), 1U);
+  const Received letter = call(client_, 1, amqp::BasicGet{0, "failed", true});
+  EXPECT_EQ(
+      amqp::decode_properties(letter.props)->headers->find("x-first-death-queue")->as_string(),
+      "jobs");
+  EXPECT_EQ(broker_->catalogue().check_invariants(), std::nullopt);
+}
+
+TEST_F(OwedMessagesTest, TheDeletionOfARemainderCountsWhatItOwes) {
+  leave_remainder();
+  EXPECT_EQ(delete_queue(remainder(), {.empty = true}).refused, QueueError::not_empty);
+  EXPECT_EQ(delete_queue(remainder()).messages, 1U);
+  EXPECT_EQ(remainder(), "");
+}
+
+TEST_F(OwedMessagesTest, AConditionalDeletionLeavesARemainderToo) {
+  set_refusing("failed", true);
+  reject_job();
+  EXPECT_EQ(delete_queue("jobs", {.empty = true}).refused, QueueError::none);
+  EXPECT_EQ(unacked(remainder()), 1U);
+}
+
+TEST_F(OwedMessagesTest, ARemainderFinishesACommitThatATargetHasRefused) {
+  begin_commit();
+  set_refusing("copies", true);
+  committer_.send(1, amqp::TxCommit{});
+  sync_queues();
+  delete_queue("jobs");
+  set_refusing("copies", false);
+  pass_seconds(3);
+  EXPECT_EQ(ready("copies"), 3U);
+  EXPECT_EQ(remainder(), "");
+}
+
+TEST_F(OwedMessagesTest, ACommitThatMeetsAProposedDeletionOfItsAnchorSendsNothing) {
+  begin_commit();
+  broker_->delete_queue(broker_->endpoint("/", "jobs"), {}, [](const QueueDeletion&) {});
+  committer_.send(1, amqp::TxCommit{});
+  sync_queues();
+  sync();
+  EXPECT_EQ(ready("copies"), 0U);
+  EXPECT_EQ(closed_with(committer_.receive()), 406);
+}
+
+TEST_F(OwedMessagesTest, ACommitGoesOnIfTheDeletionOfItsAnchorFails) {
+  begin_commit();
+  env_.majority = false;
+  EXPECT_FALSE(delete_queue("jobs").result);
+  committer_.send(1, amqp::TxCommit{});
+  sync_queues();
+  pass_seconds(7);
+  EXPECT_EQ(ready("copies"), 3U);
 }
 
 }  // namespace

@@ -29,8 +29,29 @@ bool QueueLifetime::expects_consumers() const {
   return awaited != nullptr && awaited->expects_consumers();
 }
 
+std::uint64_t QueueLifetime::owed_count() const {
+  UnreadyMessages& unready = queue_.state().unready;
+  return unready.count<MessageState::dying>() + unready.outbox().decided_count();
+}
+
+bool QueueLifetime::owes_messages() const {
+  const QueueState& state = queue_.state();
+  return owed_count() != 0 || (state.settings->dead_letter_exchange &&
+                               (state.unready.is_settling() ||
+                                (!state.ready.empty() && queue_.departures().is_behind())));
+}
+
+void QueueLifetime::wind_up() {
+  QueueState& state = queue_.state();
+  if (state.settings->inert || state.departures_behind || state.unready.is_settling()) return;
+  if (!state.ready.empty()) purge_once(queue_, {});
+  if (is_over()) state.host.want_delete(state.queue, "a remainder has sent all that it owed");
+}
+
 bool QueueLifetime::is_over() const {
   const QueueState& state = queue_.state();
+  if (state.settings->is_remainder)
+    return !state.settings->passive && state.ready.empty() && !owes_messages();
   if (consumer_count() != 0 || expects_consumers() || state.settings->passive) return false;
   if (state.auto_delete && state.had_consumer) return !state.settings->inert;
   return state.settings->expires_ms && !state.unready.dead_letters().is_held_up() &&

@@ -1,6 +1,6 @@
 #pragma once
-// Decides when a queue ends because nobody uses it: by x-expires, or as an auto-delete queue.
-// Owned by the queue's Dispatcher.
+// Decides when a queue ends because nobody uses it: by x-expires, as an auto-delete queue, or as
+// a remainder. Owned by the queue's Dispatcher.
 
 #include <cstdint>
 
@@ -26,6 +26,12 @@ class QueueLifetime {
   bool is_over() const;
   /// Asks the host to delete an auto-delete queue that has lost its last consumer.
   void end_if_unused();
+  /// The dead letters and the commits that have not reached their targets.
+  std::uint64_t owed_count() const;
+  /// Whether there are such messages, or messages that are about to become dead letters.
+  bool owes_messages() const;
+  /// Drops the messages that a remainder does not owe, and asks for its deletion when it is empty.
+  void wind_up();
   /// The time at which on_timer() has work, or kNeverDue.
   Millis next_due() const;
   void on_timer();

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "cluster/metadata/remainder.h"
 #include "node/queues/queue/queue.h"
 
 namespace warren::broker {
@@ -31,7 +32,9 @@ bool differ_in_single_active(const metadata::QueueDef& a, const metadata::QueueD
 
 bool needs_new_term(const metadata::QueueDef& a, const metadata::QueueDef& b) {
   constexpr std::string_view kHeader = "x-deduplication-header";
+  // The consumers of a remainder end when its next term refuses them.
   return differ_in_priorities(a, b) || differ_in_single_active(a, b) ||
+         metadata::is_remainder(a) != metadata::is_remainder(b) ||
          argument_or_void(a, kHeader) != argument_or_void(b, kHeader);
 }
 

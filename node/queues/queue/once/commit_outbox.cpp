@@ -193,10 +193,12 @@ void CommitOutbox::close(QueueError why) {
 
 // ---- upkeep -------------------------------------------------------------------------------------
 
-std::uint64_t CommitOutbox::decided_below(Position end) const {
+std::uint64_t CommitOutbox::decided_below(Position end, bool with_refused) const {
   if (!open_ || open_->decided == 0) return 0;
-  return static_cast<std::uint64_t>(std::ranges::count_if(open_->commits, [end](const auto& entry) {
-    return entry.second.stage == Stage::decided && entry.second.parcels.back() < end;
+  return static_cast<std::uint64_t>(std::ranges::count_if(open_->commits, [&](const auto& entry) {
+    const Position last = entry.second.parcels.back();
+    return entry.second.stage == Stage::decided && last < end &&
+           (with_refused || !open_->courier.was_refused(last));
   }));
 }
 
@@ -206,7 +208,9 @@ std::size_t CommitOutbox::memory_bytes() const {
 }
 
 void CommitOutbox::shrink() {
-  if (open_ && open_->commits.empty() && open_->answers.empty()) open_.reset();
+  if (open_ && open_->commits.empty() && open_->answers.empty() &&
+      !open_->courier.expects_deletion())
+    open_.reset();
 }
 
 /// The rest stays for close().

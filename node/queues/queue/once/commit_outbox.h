@@ -59,9 +59,13 @@ class CommitOutbox {
   Millis next_due() const;
   /// The queue is deleted, or has another leader. Answers the waiting batches.
   void close(QueueError why);
+  /// See ParcelCourier::expect_deletion.
+  void expect_deletion() { open().courier.expect_deletion(); }
 
-  /// The number of decided commits whose last parcels are below `end`.
-  std::uint64_t decided_below(Position end) const;
+  std::uint64_t decided_count() const { return open_ ? open_->decided : 0; }
+  /// The number of decided commits whose last parcels are below `end`. Those that a target has
+  /// refused count only `with_refused`.
+  std::uint64_t decided_below(Position end, bool with_refused) const;
   std::uint64_t count() const { return open_ ? open_->parcels.size() : 0; }
   std::uint64_t bytes() const { return open_ ? open_->bytes : 0; }
   std::uint64_t waiting_commits() const { return open_ ? open_->courier.waiting() : 0; }

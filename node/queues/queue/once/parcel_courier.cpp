@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "cluster/metadata/remainder.h"
 #include "node/queues/queue/once/parcel.h"
 #include "node/queues/queue/once/transfer_numbers.h"
 
@@ -14,6 +15,8 @@ constexpr WorkUnits kParcelCost = 2'000, kShipmentCost = 4'000, kParcelBytesPerU
 constexpr Millis kParcelRetryMs = 100;
 /// A declaration reaches every node with a lease within this time.
 constexpr Millis kDeclarationSpreadMs = 3'000;
+/// A proposed deletion is applied within this time, or the node's metadata is known to be outdated.
+constexpr Millis kDeletionSpreadMs = 5'000;
 /// A client waits this long for a target that refuses its part without being unavailable.
 constexpr Millis kRefusalPatienceMs = 10'000;
 
@@ -49,8 +52,23 @@ void ParcelCourier::add(std::vector<Parcel> parcels, LogIndex decided_at) {
   due_.insert(due_.end(), name);
 }
 
+void ParcelCourier::expect_deletion() { deleted_by_ = state_.host.steady_ms() + kDeletionSpreadMs; }
+
+bool ParcelCourier::expects_deletion() const {
+  return deleted_by_ != 0 && !state_.settings->is_remainder &&
+         (state_.host.steady_ms() < deleted_by_ || !state_.host.cluster().freshness().is_current);
+}
+
+Millis ParcelCourier::next_due() const {
+  if (deleted_by_ != 0 && !due_.empty())
+    return std::max(deleted_by_, state_.now_steady + kParcelRetryMs);
+  return paused_.empty() ? kNeverDue : retry_at_;
+}
+
 ParcelCourier::Progress ParcelCourier::pump() {
   Progress progress;
+  if (expects_deletion()) return progress;
+  deleted_by_ = 0;
   for (const std::uint64_t number : std::exchange(answered_, {}))
     take_answer(shipments_.extract(number).mapped(), progress);
   if (!paused_.empty() && (state_.now_steady >= retry_at_ || has_target_returned()))
@@ -97,8 +115,9 @@ bool ParcelCourier::has_target_returned() const {
 }
 
 bool ParcelCourier::review_pause(metadata::QueueUid target, Lane& lane, const Commit& commit) {
-  if (const auto queue = state_.host.find_queue(target)) {
-    lane.has_seen_target = true;
+  const auto queue = state_.host.find_queue(target);
+  lane.has_seen_target |= queue != nullptr;
+  if (queue && !metadata::is_remainder(queue->def())) {
     if (!queue->takes_publishes()) unavailable_.insert(target);
     return !queue->takes_publishes();
   }

@@ -40,7 +40,12 @@ class ParcelCourier {
   /// The next leader sends the parcels, so this node does not repeat those in flight.
   void withdraw();
   /// The steady time of the next retry, or kNeverDue.
-  Millis next_due() const { return paused_.empty() ? kNeverDue : retry_at_; }
+  Millis next_due() const;
+  /// The queue is about to be deleted without a remainder. New commits are not sent for some time,
+  /// so that each of them ends with the queue as a whole. Requires: no commit is decided.
+  void expect_deletion();
+  bool expects_deletion() const;
+  bool was_refused(Position name) const { return commits_.at(name).lanes.size() > 1; }
   /// The number of commits that a target has refused.
   std::size_t waiting() const { return with_lanes_; }
 
@@ -89,6 +94,7 @@ class ParcelCourier {
   std::vector<std::uint64_t> answered_;
   std::size_t with_lanes_{0};
   Millis retry_at_{0};
+  Millis deleted_by_{0};  ///< steady; 0 = no deletion is expected
   Cursor cursor_;
 };
 
