@@ -101,6 +101,7 @@ void TransactionCommit::attach(const TransactionCommit& consumer, std::uint64_t 
 bool TransactionCommit::take_attached() {
   const auto source = links_.caller.broker().queues().endpoint(attached_->source);
   if (source && !AtomicCommit::takes_part(source->def())) return false;
+  atomic_->declare_move();
   if (source)
     atomic_->settle(source, {std::move(attached_->settlement)});
   else

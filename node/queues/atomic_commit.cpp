@@ -108,8 +108,19 @@ std::shared_ptr<QueueEndpoint> AtomicCommit::choose_anchor() const {
   return chosen;
 }
 
+/// The messages cannot be matched with the deliveries if one of them had no route.
+void AtomicCommit::note_origins() {
+  std::vector<Position> origins;
+  for (const CommitSettlement& settlement : settlements_)
+    origins.insert(origins.end(), settlement.positions.begin(), settlement.positions.end());
+  if (origins.size() != messages_.size()) return;
+  for (std::size_t n = 0; n < origins.size(); ++n)
+    if (messages_[n].targets->size() == 1) messages_[n].origin = origins[n];
+}
+
 void AtomicCommit::start(Done done) {
   done_ = std::move(done);
+  if ((is_move_ || is_by_operator_) && links_.queues.has_lasting_transfers()) note_origins();
   const auto anchor = settlements_.empty() ? choose_anchor() : source_.lock();
   anchor_ = anchor;
   const bool is_one_record =
@@ -193,6 +204,7 @@ void AtomicCommit::send_piece() {
   if (!anchor || !find_queue(anchor->def().uid)) {
     if (sent_.pieces != 0) return finish(CommitResult::deleted);
     settlements_.clear();  // The deliveries of a deleted queue need none.
+    for (RoutedMessage& message : messages_) message.origin = 0;
     anchor_ = anchor = choose_anchor();
     if (!anchor) return finish(CommitResult::stored);
   }

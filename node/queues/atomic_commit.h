@@ -52,6 +52,10 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   void add(BlockRef block, std::span<const metadata::QueueUid> targets);
   void settle(const std::shared_ptr<QueueEndpoint>& source,
               std::vector<CommitSettlement> settlements, bool is_by_operator = false);
+  /// Declares that the messages are the settled deliveries, in the same order. A delivery then
+  /// returns to its queue if the only target of its message is deleted, and the result is
+  /// `unknown`. The commit of an operator is always a move.
+  void declare_move() { is_move_ = true; }
   /// For a commit without settlements, as PublishBatch::order_guard and publisher_tag.
   void set_publisher(std::shared_ptr<OrderGuard> guard, std::uint32_t tag) {
     guard_ = std::move(guard);
@@ -81,6 +85,7 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   std::shared_ptr<QueueEndpoint> choose_anchor() const;
   /// The end of the messages that the next piece holds.
   std::size_t end_of_piece() const;
+  void note_origins();
   void ask_for_room();
   void on_room(const LeaderReply& reply);
   void send_whole(QueueEndpoint& target);
@@ -110,7 +115,8 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   } sent_;
   std::size_t unanswered_rooms_{0};
   CommitResult room_{CommitResult::stored};
-  bool is_by_operator_{false}, has_sent_decision_{false}, is_handed_over_{false}, has_ended_{false};
+  bool is_by_operator_{false}, is_move_{false};
+  bool has_sent_decision_{false}, is_handed_over_{false}, has_ended_{false};
 };
 
 }  // namespace warren::broker

@@ -7,6 +7,7 @@
 
 #include "cluster/metadata/remainder.h"
 #include "node/clients/transaction_commit.h"
+#include "node/message/copy_record.h"
 #include "node/queues/atomic_commit.h"
 #include "tests/node/broker/broker_fixture.h"
 
@@ -175,6 +176,33 @@ TEST_F(OwedMessagesTest, ACommitGoesOnIfTheDeletionOfItsAnchorFails) {
   sync_queues();
   pass_seconds(7);
   EXPECT_EQ(ready("copies"), 3U);
+}
+
+TEST_F(OwedMessagesTest, OnlyTheMovedMessageWhoseTargetIsDeletedReturns) {
+  constexpr HolderId kMover = 1'000;
+  const auto source = broker_->endpoint("/", "jobs");
+  const auto commit = make_atomic_commit(*broker_);
+  std::vector<Position> positions;
+  for (const char* name : {"kept", "deleted"}) {
+    declare(client_, name);
+    publish(client_, "jobs", name);
+    source->get(kMover, false, [&, target = uid(name)](const GetResult& got) {
+      commit->add(copy_record(got.delivery->message, {}), {&target, 1});
+      positions.push_back(got.delivery->position);
+    });
+    sync();
+  }
+  set_refusing("deleted", true);
+  commit->settle(source, {{kMover, Settle::ack, positions}}, true);
+  std::optional<CommitResult> result;
+  commit->start([&result](CommitResult answer) { result = answer; });
+  sync();
+  EXPECT_EQ(delete_queue("deleted", {.empty = true}).refused, QueueError::none);
+  pass_seconds(1);
+  EXPECT_EQ(result, CommitResult::unknown);
+  EXPECT_EQ(ready("kept"), 1U);
+  EXPECT_EQ(ready("jobs") + unacked("jobs"), 1U);
+  EXPECT_EQ(call(client_, 1, amqp::BasicGet{0, "jobs", true}).body, "deleted");
 }
 
 }  // namespace

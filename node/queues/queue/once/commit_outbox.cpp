@@ -100,9 +100,13 @@ void CommitOutbox::end_take_over() {
 void CommitOutbox::pump() {
   if (!open_) return;
   Open& all = *open_;
-  const auto [arrived, delayed] = all.courier.pump();
+  auto [arrived, delayed] = all.courier.pump();
   for (const Position last : delayed) answer(all.commits.at(all.parcels.at(last).commit), false);
-  for (const Position last : arrived) end(all.parcels.at(last).commit, Stage::arrived);
+  for (auto& [last, returned] : arrived) {
+    const std::uint64_t id = all.parcels.at(last).commit;
+    if (!returned.empty()) return_deliveries(all.commits.at(id), std::move(returned));
+    end(id, Stage::arrived);
+  }
   std::erase_if(all.staged, [this](const auto& entry) {
     if (entry.second <= state_.now_steady) end(entry.first, Stage::dropped);
     return entry.second <= state_.now_steady;
@@ -114,6 +118,21 @@ void CommitOutbox::end(std::uint64_t id, Stage stage) {
   open_->commits.at(id).stage = stage;
   open_->ending.push_back(id);
   state_.wants_pump = true;
+}
+
+/// The deliveries lose their marks before any parcel is removed, so no later leader settles them.
+void CommitOutbox::return_deliveries(Commit& commit, std::vector<Position> origins) {
+  std::ranges::sort(origins);
+  std::vector<Position> returned;
+  for (const Position parcel : commit.parcels)
+    for (CommitSettlement& settlement : open_->parcels.at(parcel).settlements)
+      std::erase_if(settlement.positions, [&](Position p) {
+        const bool returns = std::ranges::binary_search(origins, p);
+        if (returns) returned.push_back(p);
+        return returns;
+      });
+  commit.has_returned = !returned.empty();
+  settle({.settlements = {{kCommitHolder, Settle::requeue, std::move(returned)}}}, false);
 }
 
 void CommitOutbox::answer(Commit& commit, bool has_arrived) {
@@ -137,7 +156,7 @@ void CommitOutbox::remove_ended() {
     state_.transfer_numbers().finish(parcel.mapped().transfer);
     if (commit->second.removed != commit->second.parcels.size()) continue;
     if (has_arrived) --all.decided;
-    answer(commit->second, true);
+    answer(commit->second, !commit->second.has_returned);
     all.commits.erase(commit);
     all.ending.pop_front();
   }

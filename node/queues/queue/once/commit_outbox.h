@@ -88,6 +88,7 @@ class CommitOutbox {
     std::vector<Position> parcels{};
     std::size_t removed{0};  ///< of them
     std::vector<PublishBatchRef> waiting{};
+    bool has_returned{false};  ///< some deliveries, because the target of their messages is deleted
   };
   struct Open {
     explicit Open(QueueState& state) : courier(state) {}
@@ -104,6 +105,7 @@ class CommitOutbox {
   Open& open();
   void flush_open();
   void end(std::uint64_t id, Stage stage);
+  void return_deliveries(Commit& commit, std::vector<Position> origins);
   void answer(Commit& commit, bool has_arrived);
   void remove_ended();
   void settle(const Parcel& parcel, bool takes_effect);

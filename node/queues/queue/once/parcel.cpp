@@ -1,5 +1,6 @@
 #include "node/queues/queue/once/parcel.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 
@@ -8,10 +9,12 @@
 namespace warren::broker {
 namespace {
 
-constexpr std::uint8_t kParcelVersion = 1;
+constexpr std::uint8_t kParcelVersion = 1, kParcelVersionWithOrigins = 2;
 
 std::string encode_routes(std::span<const RoutedMessage> messages, std::uint32_t publisher_tag) {
-  std::string routes(1, static_cast<char>(kParcelVersion));
+  const bool has_origins = std::ranges::any_of(messages, &RoutedMessage::origin);
+  std::string routes(1,
+                     static_cast<char>(has_origins ? kParcelVersionWithOrigins : kParcelVersion));
   put_varint(routes, publisher_tag);
   put_varint(routes, messages.size());
   for (std::size_t first = 0, end = 0; first < messages.size(); first = end) {
@@ -21,6 +24,8 @@ std::string encode_routes(std::span<const RoutedMessage> messages, std::uint32_t
     put_varint(routes, targets->size());
     for (const metadata::QueueUid uid : *targets) put_varint(routes, uid);
   }
+  if (has_origins)
+    for (const RoutedMessage& message : messages) put_varint(routes, message.origin);
   return routes;
 }
 
@@ -64,8 +69,11 @@ BlockRef pack_parcel(std::span<const RoutedMessage> messages, std::uint32_t publ
 std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms) {
   ByteReader in(parcel.body());
   OpenParcel open;
-  if (in.u8() != kParcelVersion) return std::nullopt;
+  const std::uint8_t version = in.u8();
+  if (version != kParcelVersion && version != kParcelVersionWithOrigins) return std::nullopt;
   take_routes(in, open);
+  while (version == kParcelVersionWithOrigins && in.ok() && open.origins.size() < open.count)
+    open.origins.push_back(take_varint(in));
   if (!in.ok()) return std::nullopt;
   if (open.count == 0) return open;
   open.block = Block::copy_of(in.bytes(in.remaining()), kEntryFront);

@@ -19,6 +19,9 @@ struct RoutedMessage {
   BlockRef block;  ///< with one record
   /// Consecutive messages with the same targets share the list.
   std::shared_ptr<const std::vector<metadata::QueueUid>> targets;
+  /// The position in the anchor of the delivery that returns if the only target is deleted, or 0.
+  /// It needs the feature flag lasting_transfers.
+  std::uint64_t origin{0};
 };
 
 /// Returns a block whose only record is the parcel.
@@ -30,6 +33,7 @@ struct OpenParcel {
   std::uint32_t count{0};
   std::uint32_t publisher_tag{0};
   std::map<metadata::QueueUid, std::vector<RecordRef>> parts;  ///< by target
+  std::vector<std::uint64_t> origins;  ///< by record number; empty if no message has one
 };
 /// Returns nothing if the parcel is malformed.
 std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms);

@@ -114,19 +114,18 @@ bool ParcelCourier::has_target_returned() const {
   });
 }
 
-bool ParcelCourier::review_pause(metadata::QueueUid target, Lane& lane, const Commit& commit) {
+bool ParcelCourier::review_pause(metadata::QueueUid target, Lane& lane) {
   const auto queue = state_.host.find_queue(target);
   lane.has_seen_target |= queue != nullptr;
   if (queue && !metadata::is_remainder(queue->def())) {
     if (!queue->takes_publishes()) unavailable_.insert(target);
     return !queue->takes_publishes();
   }
-  const bool is_deleted =
+  lane.is_deleted =
       lane.has_seen_target || (state_.host.is_deleted(target) &&
                                (state_.host.knows_later_queue(target) ||
                                 state_.now_steady - lane.refused_since >= kDeclarationSpreadMs));
-  if (is_deleted) lane.next = commit.parcels.size();
-  return !is_deleted;
+  return !lane.is_deleted;
 }
 
 /// The pause grows with the number of waiting commits, so that these reviews stay cheap.
@@ -140,11 +139,11 @@ void ParcelCourier::resume_paused(Progress& progress) {
     bool is_paused = false, is_overdue = false;
     for (auto& [target, lane] : commit.lanes) {
       if (!lane.is_paused) continue;
-      lane.is_paused = review_pause(target, lane, commit);
+      lane.is_paused = review_pause(target, lane);
       if (!lane.is_paused) due_.insert(name);
       is_paused |= lane.is_paused;
-      is_overdue |= lane.next < commit.parcels.size() &&
-                    state_.now_steady - lane.refused_since >= kRefusalPatienceMs;
+      is_overdue |=
+          !lane.is_deleted && state_.now_steady - lane.refused_since >= kRefusalPatienceMs;
     }
     if (is_overdue) progress.delayed.push_back(name);
     return !is_paused;
@@ -161,8 +160,8 @@ bool ParcelCourier::advance(Position name, Commit& commit, Progress& progress) {
   }
   if (!has_arrived) return true;
   with_lanes_ -= commit.lanes.size() > 1 ? 1 : 0;
+  progress.arrived.push_back({name, std::move(commit.returned)});
   commits_.erase(name);
-  progress.arrived.push_back(name);
   return true;
 }
 
@@ -182,6 +181,12 @@ bool ParcelCourier::prepare(Position name, Commit& commit, metadata::QueueUid la
   terms->limits = PublishTerms::Limits::waived;
   for (auto& [target, records] : open->parts) {
     if (lane_target == kMainLane ? commit.lanes.contains(target) : target != lane_target) continue;
+    if (lane.is_deleted) {
+      if (!open->origins.empty())
+        for (const RecordRef& record : records)
+          commit.returned.push_back(open->origins[record.number]);
+      continue;
+    }
     const PublishBatchRef batch(
         new PublishBatch(std::make_shared<Receipt>(*this, ++last_shipment_)));
     batch->block = open->block;

@@ -20,8 +20,12 @@ class ParcelCourier {
     Position position{0};
     TransferId transfer{};
   };
+  struct Arrival {
+    Position commit{0};
+    std::vector<Position> returned{};  ///< the origins of the messages whose target is deleted
+  };
   struct Progress {
-    std::vector<Position> arrived;  ///< every target has its part, or is deleted
+    std::vector<Arrival> arrived;   ///< every target has its part, or is deleted
     std::vector<Position> delayed;  ///< a target is unavailable
   };
 
@@ -58,11 +62,13 @@ class ParcelCourier {
     Millis refused_since{0};
     bool is_paused{false};
     bool has_seen_target{false};
+    bool is_deleted{false};
   };
   struct Commit {
     std::vector<Parcel> parcels;
     LogIndex decided_at{0};
     std::map<metadata::QueueUid, Lane> lanes;  ///< by target; the main lane serves all others
+    std::vector<Position> returned{};
   };
   /// One batch for one target.
   struct Shipment {
@@ -78,7 +84,7 @@ class ParcelCourier {
   void take_answer(const Shipment& shipment, Progress& progress);
   void resume_paused(Progress& progress);
   /// Returns true if the lane is still paused.
-  bool review_pause(metadata::QueueUid target, Lane& lane, const Commit& commit);
+  bool review_pause(metadata::QueueUid target, Lane& lane);
   /// Whether a target of a paused lane is available again.
   bool has_target_returned() const;
   /// Returns false if a parcel has to be read first.
