@@ -32,13 +32,17 @@ std::shared_ptr<AtomicCommit> make_atomic_commit(Broker& broker) {
   const auto settings_for = [&broker](const metadata::QueueDef& def) {
     return obeyed_settings(broker, def, broker.policies_for(def));
   };
+  const auto needs_discs = [&broker](const metadata::QueueDef& def) {
+    return effective_copies(def, broker.policies_for(def)).min_confirm_discs > 1;
+  };
   return std::make_shared<AtomicCommit>(
       AtomicCommit::Links{broker.queues(),
                           broker.work(),
                           broker.env(),
                           settings_for,
                           broker.next_holder(),
-                          {broker.options().self, broker.pipes().incarnation()}});
+                          {broker.options().self, broker.pipes().incarnation()},
+                          needs_discs});
 }
 
 void TransactionCommit::start(KeptPublishes messages, Done done) {

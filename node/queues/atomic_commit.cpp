@@ -130,7 +130,8 @@ void AtomicCommit::start(Done done) {
 
 // ---- before the decision ------------------------------------------------------------------------
 
-/// A target without a leader is asked too, so that no commit is decided for one that stays away.
+/// A target that may be unavailable is asked too, so that no commit is decided for one that stays
+/// so.
 void AtomicCommit::ask_for_room() {
   unanswered_rooms_ = 1;
   for (const auto& [uid, load] : targets_) {
@@ -139,7 +140,9 @@ void AtomicCommit::ask_for_room() {
     const QueueSettings settings = links_.settings_for(target->def());
     const bool may_refuse = settings.overflow != Overflow::drop_head &&
                             (settings.max_length || settings.max_length_bytes);
-    if (!may_refuse && !links_.queues.leaderless().contains(uid)) continue;
+    if (!may_refuse && !links_.queues.leaderless().contains(uid) &&
+        !links_.needs_discs(target->def()))
+      continue;
     ++unanswered_rooms_;
     target->request(
         kNodeHolder, may_refuse ? RoomQuery{load.count, load.body_bytes} : RoomQuery{0, 0},

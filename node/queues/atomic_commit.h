@@ -38,6 +38,8 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
     std::function<QueueSettings(const metadata::QueueDef&)> settings_for;
     HolderId heir;  ///< a holder that nothing else uses; it also makes the commit's id unique
     Origin node;
+    /// Whether a policy lets the queue refuse publishes for lack of discs.
+    std::function<bool(const metadata::QueueDef&)> needs_discs;
   };
   using Done = std::function<void(CommitResult)>;
 

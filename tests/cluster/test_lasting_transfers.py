@@ -1,6 +1,6 @@
 """The messages that a queue owes another one arrive, although queues are deleted or unavailable."""
 
-from harness import case, check, eq, until
+from harness import case, check, closes, eq, until
 from test_backup import backup
 from test_out_of_service import fail
 from traffic import PERSISTENT
@@ -70,3 +70,19 @@ def test_a_restored_remainder_sends_its_dead_letters(bed):
     bed.ctl("n1", "retry_queue", "target")
     backup(bed, "n1", "restore remainder.bak")
     await_lengths(bed, {"target": 2})
+
+
+@case(1, weight=3, oracle=False, steady=False)
+def test_no_commit_is_decided_for_a_target_that_lacks_its_discs(bed):
+    channel = bed.channel("n1", confirm=True)
+    for name in ("source", "target"):
+        channel.queue_declare(name, durable=True)
+    channel.basic_publish("", "source", "job", PERSISTENT)
+    bed.ctl("n1", "set_policy", "discs", "^target$", '{"min-confirm-discs": 2}')
+    worker = bed.channel("n1")
+    worker.tx_select()
+    worker.basic_ack(worker.basic_get("source")[0].delivery_tag)
+    worker.basic_publish("", "target", "result", PERSISTENT)
+    with closes(541, "nothing was committed: a queue is unavailable"):
+        worker.tx_commit()
+    eq(until(lambda: channel.basic_get("source")[2], "the job returns"), b"job")

@@ -111,7 +111,8 @@ bool ConfirmDiscs::takes(QueueUid uid, const broker::PublishBatch& batch,
   const std::size_t in_sync = led->copies.count(*core, links_.connected);
   // No publisher would send a refused dead letter again.
   return discs_to_await(core->config(), in_sync, led->least) >= led->least ||
-         AllCopies::are_dead(batch, records) || expects_copies(uid, *led, led->least);
+         (!records.empty() && AllCopies::are_dead(batch, records)) ||
+         expects_copies(uid, *led, led->least);
 }
 
 void ConfirmDiscs::add(QueueUid uid, broker::LogIndex index, broker::PublishBatch& batch,

@@ -197,6 +197,7 @@ void Queue::request(HolderId holder, const LeaderRequest& request, const OnReply
   LeaderReply reply{QueueError::unsupported};
   if (const auto* room = std::get_if<RoomQuery>(&request))
     change([&] {
+      if (ledger_.log() != nullptr && !ledger_.log()->takes(PublishBatch(nullptr), {})) return;
       reply = {.has_room = room->count == 0 || dispatcher_.departures().has_room_for({room->count, room->body_bytes}, dispatcher_.consumers())};
     });
   if (const auto* hand_over = std::get_if<HandOver>(&request))

@@ -311,7 +311,7 @@ struct PlaceReport {
 struct StepDown {
   std::vector<std::uint64_t> notices;  ///< the numbers of its RoleNotices
 };
-/// Asks whether a queue's length limits admit these messages now.
+/// Asks whether a queue's length limits admit these messages now. Errors: unsupported (the queue lacks the discs for a confirm).
 struct RoomQuery {
   std::uint64_t count{0}, body_bytes{0};
 };
