@@ -68,7 +68,7 @@ void Broker::apply(const metadata::Command& command, std::function<void(Result<v
   }
   if (auto added = add_vhost_defaults(*this, all); !added) return done(std::move(added));
   holding_.add_queues(all);
-  env_.propose(std::move(all), [done = std::move(done)](std::vector<Result<void>> results) {
+  propose(std::move(all), [done = std::move(done)](std::vector<Result<void>> results) {
     for (auto& result : results)
       if (!result) return done(std::move(result));
     done({});
@@ -135,12 +135,23 @@ void Broker::apply_rest(std::shared_ptr<std::vector<metadata::Command>> all, std
   for (std::size_t cost = 0; until < all->size() && cost < kPiece; ++until) cost += cost_of((*all)[until]);
   std::vector<metadata::Command> piece(std::make_move_iterator(all->begin() + static_cast<std::ptrdiff_t>(from)),
                                        std::make_move_iterator(all->begin() + static_cast<std::ptrdiff_t>(until)));
-  env_.propose(std::move(piece), [this, all, until, done = std::move(done)](std::vector<Result<void>> results) mutable {
+  propose(std::move(piece), [this, all, until, done = std::move(done)](std::vector<Result<void>> results) mutable {
     for (auto& result : results)
       if (!result) return done(std::move(result));
     if (until == all->size()) return done({});
     apply_rest(std::move(all), until, std::move(done));
   }, requester);
+}
+
+void Broker::propose(std::vector<metadata::Command> commands, std::function<void(std::vector<Result<void>>)> done,
+                     const Requester& requester) {
+  RecentRejections& rejections = queue_deleter_.rejections();
+  const auto sources = rejections.threatened_by(commands);
+  if (sources.empty()) return env_.propose(std::move(commands), std::move(done), requester);
+  rejections.await_routing(sources, [this, commands, done, requester, since = steady_ms()] {
+    if (!has_gone_after_delay(requester, steady_ms() - since)) return env_.propose(commands, done, requester);
+    done(std::vector<Result<void>>(commands.size(), make_error(Errc::timeout, "the caller has left before the change was proposed")));
+  });
 }
 
 // ---- look-up ------------------------------------------------------------------------------------

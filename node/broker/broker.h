@@ -318,6 +318,9 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
                  std::function<void(const QueueDeletion&)> done) override {
     queue_deleter_.end_if(uid, condition, std::move(done));
   }
+  /// As BrokerEnv::propose, but behind the dead letters that the commands could take a route from.
+  void propose(std::vector<metadata::Command> commands, std::function<void(std::vector<Result<void>>)> done,
+               const Requester& requester);
   void carry_out(const std::vector<metadata::Effect>& effects, bool tell);
   void on(const metadata::VhostPut& effect);
   void on(const metadata::VhostDeleted& effect);

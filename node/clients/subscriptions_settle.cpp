@@ -178,6 +178,8 @@ void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, s
   const auto flush = [&] {
     if (queue != nullptr && how == Settle::ack)
       caller_.count_delivery(queue->def().type, &MessageCounts::ack, run.size());
+    if (queue != nullptr && how != Settle::ack)
+      caller_.broker().queue_deleter().rejections().note(queue->def().uid);
     if (queue != nullptr)
       settle_in(*queue, holder, {run.data(), run.size()}, how, headers, fails_at_every_level_);
     run.clear();

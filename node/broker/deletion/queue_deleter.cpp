@@ -386,6 +386,7 @@ void QueueDeleter::tell(metadata::QueueUid uid) {
 }
 
 void QueueDeleter::gone(metadata::QueueUid uid) {
+  if (broker_.catalogue().find_queue(uid) == nullptr) rejections_.forget(uid);  // or a remainder
   ending_.erase(uid);
   sending_.erase(uid);
   unused_.erase(uid);

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "cluster/metadata/types.h"
 #include "node/broker/deletion/queue_debts.h"
+#include "node/broker/deletion/recent_rejections.h"
 #include "node/queues/pipe/host.h"
 
 namespace warren::broker {
@@ -33,6 +34,7 @@ class QueueDeleter {
 
   QueueDebts& debts() { return debts_; }
   const QueueDebts& debts() const { return debts_; }
+  RecentRejections& rejections() { return rejections_; }
   /// The messages for which deletions wait. A queue whose condition has yet to be checked counts as
   /// one.
   std::uint64_t awaited_messages() const;
@@ -110,6 +112,7 @@ class QueueDeleter {
 
   Broker& broker_;
   QueueDebts debts_;
+  RecentRejections rejections_{broker_};
   std::set<metadata::QueueUid> unused_;  ///< possibly unused; to be checked
   std::vector<Asked> asked_;             ///< clients' deletions; to be checked
   bool asking_{false};                   ///< the majority check is in flight

@@ -205,5 +205,36 @@ TEST_F(OwedMessagesTest, OnlyTheMovedMessageWhoseTargetIsDeletedReturns) {
   EXPECT_EQ(call(client_, 1, amqp::BasicGet{0, "jobs", true}).body, "deleted");
 }
 
+TEST_F(OwedMessagesTest, TheRemovalOfARouteWaitsForEarlierRejections) {
+  declare_exchange(client_, "inner", "fanout");
+  const metadata::BindingDef outer{
+      .vhost = "/", .source = "dlx", .destination = "inner", .to_queue = false};
+  const metadata::BindingDef last{
+      .vhost = "/", .source = "inner", .destination = "far", .to_queue = true};
+  declare(client_, "far");
+  std::uint64_t letters = 0;
+  for (const metadata::Command& removal : std::vector<metadata::Command>{
+           metadata::Unbind{last}, metadata::Unbind{outer}, metadata::DeleteExchange{"/", "dlx"}}) {
+    apply(metadata::Bind{outer});
+    apply(metadata::Bind{last});
+    reject_job();
+    bool is_removed = false;
+    broker_->apply(removal,
+                   [&is_removed](const Result<void>& result) { is_removed = bool(result); });
+    env_.sync_metadata();
+    pass_seconds(1);
+    EXPECT_TRUE(is_removed);
+    EXPECT_EQ(ready("far"), ++letters);
+  }
+}
+
+TEST_F(OwedMessagesTest, TheRemovalOfAnotherRouteWaitsForNoRejection) {
+  declare_exchange(client_, "other", "fanout");
+  reject_job();
+  broker_->apply(metadata::DeleteExchange{"/", "other"}, [](const Result<void>&) {});
+  env_.sync_metadata();
+  EXPECT_EQ(broker_->catalogue().find_exchange("/", "other"), nullptr);
+}
+
 }  // namespace
 }  // namespace warren::broker::test
