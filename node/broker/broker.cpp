@@ -300,6 +300,7 @@ void Broker::tick() {
   flow_.release_publishers();
   clients_.rooms().tick();
   holding_.declare_missing_queues();
+  if (!booting_) queue_deleter_.vacancies().tick();
   clients_.quotas().on_time();
   alarms_.holds().tick();
   clients_.owners().peer_queues.tick();

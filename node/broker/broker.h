@@ -300,6 +300,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   bool keeps_held_letters(metadata::QueueUid uid) const override;
   void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) override;
   void size_changed(metadata::QueueUid uid) override;
+  std::shared_ptr<QueueEndpoint> find_vacancy(metadata::QueueUid uid) override { return queue_deleter_.vacancies().find(uid); }
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
   MessageKey fingerprint_of(const MessageView& message, std::uint32_t tag) const override {

@@ -43,14 +43,14 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
                         routing::mqtt_topic_of(message, dead.routing_key));
   for (const auto uid : awaited)
     if (std::ranges::count(uids, uid) == 0) uids.push_back(uid);
-  if (uids.empty() && tell)
+  auto targets = broker.queue_deleter().vacancies().targets_of(def.vhost, dead.exchange,
+                                                               dead.routing_key, uids);
+  if (targets.empty() && tell && has_exchange)
     broker.totals.unroutable.note(def.vhost, vhost->exchange_counts(dead.exchange),
                                   {dead.routing_key, {}, {}, def.name, false, broker.wall_ms()});
   const bool may_cycle = !dead.is_first_death || std::ranges::find(uids, def.uid) != uids.end();
   const QueueNames cycle = may_cycle ? queues_of_cycle(dead.properties) : QueueNames();
-  for (const auto uid : uids) {
-    auto target = broker.queues().endpoint(uid);
-    if (!target || metadata::is_remainder(target->def())) continue;
+  for (auto& target : targets) {
     // A dead-letter cycle without a rejection by a client would never end, so the message is
     // dropped.
     if (!target->def().delays && cycle.contains(target->def().name)) {

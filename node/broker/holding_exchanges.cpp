@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/definitions/admission.h"
@@ -147,10 +146,8 @@ Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position 
   const auto source = broker_.queues().queue(delay.uid);
   if (TargetLines* const lines = source ? target_lines_of(*source) : nullptr)
     add_awaited_queues(*lines, position, uids);
-  for (const auto uid : uids)
-    if (auto target = broker_.queues().endpoint(uid);
-        target && !metadata::is_remainder(target->def()))
-      out.targets.push_back(std::move(target));
+  out.targets = broker_.queue_deleter().vacancies().targets_of(delay.vhost, delay.name,
+                                                               message.routing_key(), uids);
   if (out.targets.empty()) return out;
   // The message's time to live begins here.
   out.block =

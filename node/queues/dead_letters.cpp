@@ -212,7 +212,7 @@ void DeadLetters::follow_freshness() {
 }
 
 bool DeadLetters::is_down(metadata::QueueUid target) const {
-  const auto queue = queues_.endpoint(target);
+  const auto queue = queues_.find_target(target);
   return queue && outlives_its_node(queue->def()) && !queue->reachable();
 }
 

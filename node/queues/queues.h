@@ -71,6 +71,10 @@ class Queues final : public QueueHost,
   std::shared_ptr<Queue> queue(metadata::QueueUid uid) const;
   /// The endpoint of a queue on any node; null if no queue has this uid.
   std::shared_ptr<QueueEndpoint> endpoint(metadata::QueueUid uid) const;
+  std::shared_ptr<QueueEndpoint> find_target(metadata::QueueUid uid) const override {
+    auto queue = endpoint(uid);
+    return queue ? queue : links_.owner.find_vacancy(uid);
+  }
   /// True when the only copy of this queue is kept by this node.
   bool is_home(const metadata::QueueDef& def) const {
     return !def.moves() && (def.home == 0 || def.home == links_.self);
@@ -190,9 +194,6 @@ class Queues final : public QueueHost,
   /// The uids of the cluster ascend in the order of its log.
   bool knows_later_queue(metadata::QueueUid uid) const override {
     return groups_.upper_bound(uid) != groups_.end();
-  }
-  std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid uid) const override {
-    return endpoint(uid);
   }
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override {
     return links_.owner.due_ms(queue, message);

@@ -31,6 +31,9 @@ class QueuesOwner {
   virtual void want_turn() = 0;
   /// The queue's current definition; null if it has been deleted.
   virtual const metadata::QueueDef* listed(metadata::QueueUid uid) const = 0;
+  /// The endpoint that takes the place of a deleted queue for the messages that are owed to it;
+  /// mostly null.
+  virtual std::shared_ptr<QueueEndpoint> find_vacancy(metadata::QueueUid uid) = 0;
   virtual metadata::SiteRole site_role() const = 0;
   virtual QueueSettings settings_for(const metadata::QueueDef& def) const = 0;
   /// As QueueHost::update_settings.

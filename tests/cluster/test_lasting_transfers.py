@@ -86,3 +86,24 @@ def test_no_commit_is_decided_for_a_target_that_lacks_its_discs(bed):
     with closes(541, "nothing was committed: a queue is unavailable"):
         worker.tx_commit()
     eq(until(lambda: channel.basic_get("source")[2], "the job returns"), b"job")
+
+
+@case(1, weight=12, oracle=False, steady=False)
+def test_the_successor_of_a_failed_queue_gets_its_dead_letters_after_a_restart(bed):
+    channel = bed.channel("n1", confirm=True)
+    channel.exchange_declare("dead", "fanout", durable=True)
+    channel.queue_declare("source", durable=True, arguments={"x-dead-letter-exchange": "dead"})
+    for name in ("target", "audit"):
+        channel.queue_declare(name, durable=True)
+        channel.queue_bind(name, "dead")
+    fail(bed, "n1", "target")
+    reject(channel, "before")
+    bed.ctl("n1", "delete_queue", "target")
+    reject(channel, "after")
+    await_lengths(bed, {"source": 2, "audit": 2})
+    bed["n1"].stop()
+    bed.start("n1")
+    channel = bed.channel("n1")
+    channel.queue_declare("target", durable=True)
+    channel.queue_bind("target", "dead")
+    await_lengths(bed, {"source": 0, "audit": 2, "target": 2})

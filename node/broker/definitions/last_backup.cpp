@@ -82,7 +82,8 @@ void pass_restore_mark(const metadata::Catalogue& catalogue, const MessageView& 
 }
 
 bool is_backup_record(std::string_view name) {
-  return name == kLastBackupParameter || name.starts_with(kRestoreParameterPrefix);
+  return name == kLastBackupParameter || name.starts_with(kRestoreParameterPrefix) ||
+         name.starts_with(kVacancyParameterPrefix);
 }
 
 }  // namespace warren::broker

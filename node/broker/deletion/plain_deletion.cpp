@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/feature_list.h"
+#include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/queues/atomic_commit.h"
@@ -45,6 +46,16 @@ struct PlainDeletion {
     if (const QueueError refused = refusal(depth); refused != QueueError::none)
       return done({refused, {}, messages});
     const metadata::QueueDef& def = queue->def();
+    if (def.outlasts_clients() && !metadata::is_remainder(def) &&
+        broker.queues().faults().is_out_of_service(def.uid))
+      return broker.apply(
+          Vacancies::record(broker, def),
+          [self = *this](const Result<void>& recorded) {
+            if (!recorded) return self.done({QueueError::none, recorded, 0});
+            if (self.condition.requester.has_gone()) return self.done({QueueError::expired, {}, 0});
+            self.propose(0, false);
+          },
+          condition.requester);
     if (depth.error == QueueError::home_down ||
         (!AtomicCommit::takes_part(def) && !may_await_letters(broker, def.uid)))
       return propose(messages, false);

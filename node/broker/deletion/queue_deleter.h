@@ -11,6 +11,7 @@
 #include "cluster/metadata/types.h"
 #include "node/broker/deletion/queue_debts.h"
 #include "node/broker/deletion/recent_rejections.h"
+#include "node/broker/deletion/vacancies.h"
 #include "node/queues/pipe/host.h"
 
 namespace warren::broker {
@@ -35,6 +36,7 @@ class QueueDeleter {
   QueueDebts& debts() { return debts_; }
   const QueueDebts& debts() const { return debts_; }
   RecentRejections& rejections() { return rejections_; }
+  Vacancies& vacancies() { return vacancies_; }
   /// The messages for which deletions wait. A queue whose condition has yet to be checked counts as
   /// one.
   std::uint64_t awaited_messages() const;
@@ -113,6 +115,7 @@ class QueueDeleter {
   Broker& broker_;
   QueueDebts debts_;
   RecentRejections rejections_{broker_};
+  Vacancies vacancies_{broker_};
   std::set<metadata::QueueUid> unused_;  ///< possibly unused; to be checked
   std::vector<Asked> asked_;             ///< clients' deletions; to be checked
   bool asking_{false};                   ///< the majority check is in flight

@@ -465,8 +465,9 @@ class TransferHost {
   virtual bool is_deleted(metadata::QueueUid) const { return false; }
   /// Whether this node has applied a declaration that followed that of this queue.
   virtual bool knows_later_queue(metadata::QueueUid) const { return false; }
-  /// The endpoint of a queue on any node; null if this node knows no such queue.
-  virtual std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid) const { return nullptr; }
+  /// The endpoint that takes the transfers for a queue on any node. For a deleted queue, that may be its successor, or one that is
+  /// down. Null if there is none.
+  virtual std::shared_ptr<QueueEndpoint> find_target(metadata::QueueUid) const { return nullptr; }
   /// Returns the hash by which the deduplication window compares publishes, or MessageKey() for a message without an id.
   virtual MessageKey fingerprint_of(const MessageView&, std::uint32_t /*publisher_tag*/) const { return {}; }
   /// Counts the fingerprints of deduplication windows; null = they have no share of a budget. Outlives the queue.

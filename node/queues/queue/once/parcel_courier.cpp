@@ -99,7 +99,7 @@ void ParcelCourier::take_answer(const Shipment& shipment, Progress& progress) {
   if (lane.refused_since == 0) lane.refused_since = std::max<Millis>(state_.now_steady, 1);
   if (paused_.empty()) retry_at_ = state_.now_steady + kParcelRetryMs;
   paused_.insert(shipment.commit);
-  if (const auto queue = state_.host.find_queue(shipment.target);
+  if (const auto queue = state_.host.find_target(shipment.target);
       queue && !queue->takes_publishes())
     unavailable_.insert(shipment.target);
   if (std::ranges::count(batch.refusals, RefusalReason::outage, &Refusal::reason) != 0)
@@ -109,13 +109,13 @@ void ParcelCourier::take_answer(const Shipment& shipment, Progress& progress) {
 /// A new commit would otherwise reach that target before the ones that have waited for it.
 bool ParcelCourier::has_target_returned() const {
   return std::ranges::any_of(unavailable_, [this](metadata::QueueUid target) {
-    const auto queue = state_.host.find_queue(target);
+    const auto queue = state_.host.find_target(target);
     return queue && queue->takes_publishes();
   });
 }
 
 bool ParcelCourier::review_pause(metadata::QueueUid target, Lane& lane) {
-  const auto queue = state_.host.find_queue(target);
+  const auto queue = state_.host.find_target(target);
   lane.has_seen_target |= queue != nullptr;
   if (queue && !metadata::is_remainder(queue->def())) {
     if (!queue->takes_publishes()) unavailable_.insert(target);
@@ -206,7 +206,7 @@ void ParcelCourier::flush(bool all) {
   for (bool is_first = true; first_unsent_ <= last_shipment_; is_first = false) {
     if (!all && !is_first && !state_.has_time()) return;
     Shipment& shipment = shipments_.at(first_unsent_++);
-    const auto target = state_.host.find_queue(shipment.target);
+    const auto target = state_.host.find_target(shipment.target);
     const PublishBatchRef batch = shipment.batch;
     const std::vector<RecordRef> records = std::move(shipment.records);
     shipment.has_seen_target = target != nullptr;
