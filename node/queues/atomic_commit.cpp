@@ -13,6 +13,8 @@ namespace {
 
 // A piece has at most this much, or one larger message.
 constexpr std::size_t kPieceBytesMax = 512 << 10;
+// The same for unsorted messages of several priorities.
+constexpr std::size_t kMixedPieceBytesMax = 128 << 10;
 constexpr Bound<std::size_t> kPieceCopiesMax{"copies of a commit's piece", 4'096, 2};
 constexpr Bound<std::size_t> kPieceDeliveriesMax{"deliveries of a commit's piece", 2'048, 1};
 
@@ -25,6 +27,11 @@ std::uint64_t scramble(std::uint64_t value) {
 
 std::uint64_t commit_id(const Origin& node, HolderId heir) {
   return std::max<std::uint64_t>(1, scramble(scramble(node.member) + node.incarnation) + heir);
+}
+
+bool is_small_message(const RoutedMessage& message) {
+  constexpr std::size_t kSmallBytes = 2'048;
+  return message.block->size() < kSmallBytes;
 }
 
 }  // namespace
@@ -72,23 +79,48 @@ metadata::QueueUid AtomicCommit::protected_target() const {
   return 0;
 }
 
+/// Each piece costs several syncs, so the messages of a level should be neighbours. Their order may
+/// change only if all targets have the same levels, and none depends on the order between levels.
+void AtomicCommit::sort_by_level() {
+  const auto level_of = [this](const RoutedMessage& message) {
+    return levels_->level_of(MessageView(message.block->data()));
+  };
+  const auto priority_of = [](const RoutedMessage& message) {
+    return MessageView(message.block->data()).priority();
+  };
+  if (std::ranges::adjacent_find(messages_, std::not_equal_to(), priority_of) == messages_.end())
+    return;
+  for (const auto& [uid, load] : targets_) {
+    const auto target = find_queue(uid);
+    if (!target) continue;
+    const QueueSettings settings = links_.settings_for(target->def());
+    const PriorityLevels levels = PriorityLevels::of(target->def(), settings);
+    const bool needs_order =
+        settings.grouping || settings.deduplicates || settings.deduplication_window_ms != 0;
+    if (levels != levels_.value_or(levels) || (needs_order && levels.top != 0))
+      return levels_.reset();
+    levels_ = levels;
+  }
+  if (levels_ && levels_->top != 0) std::ranges::stable_sort(messages_, std::greater(), level_of);
+}
+
 /// A piece becomes one log entry of a target, which stays on disc as long as any of its messages.
-/// Messages of different priorities leave at different times, so they share one only if all are
-/// small.
+/// Messages of different levels leave at different times, so they share one only if all are small.
 std::size_t AtomicCommit::end_of_piece() const {
-  constexpr std::size_t kSmallBytes = 2'048;
-  const auto priority_at = [this](std::size_t n) {
-    return MessageView(messages_[n].block->data()).priority();
+  const auto level_at = [this](std::size_t n) {
+    const MessageView message(messages_[n].block->data());
+    return levels_ ? levels_->level_of(message) : message.priority();
   };
   std::size_t end = sent_.messages;
   bool has_large = false, is_mixed = false;
   for (std::size_t bytes = 0, copies = 0; end < messages_.size(); ++end) {
     bytes += messages_[end].block->size();
     copies += messages_[end].targets->size();
-    has_large |= messages_[end].block->size() >= kSmallBytes;
-    is_mixed |= priority_at(end) != priority_at(sent_.messages);
+    has_large |= !is_small_message(messages_[end]);
+    is_mixed |= level_at(end) != level_at(sent_.messages);
     if (end != sent_.messages &&
-        (bytes > kPieceBytesMax || copies > kPieceCopiesMax || (has_large && is_mixed)))
+        (bytes > kPieceBytesMax || copies > kPieceCopiesMax ||
+         (has_large && is_mixed && (levels_ || bytes > kMixedPieceBytesMax))))
       break;
   }
   return end;
@@ -121,6 +153,7 @@ void AtomicCommit::note_origins() {
 void AtomicCommit::start(Done done) {
   done_ = std::move(done);
   if ((is_move_ || is_by_operator_) && links_.queues.has_lasting_transfers()) note_origins();
+  if (!std::ranges::all_of(messages_, is_small_message)) sort_by_level();
   const auto anchor = settlements_.empty() ? choose_anchor() : source_.lock();
   anchor_ = anchor;
   const bool is_one_record =

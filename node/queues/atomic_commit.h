@@ -7,11 +7,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
 #include "base/turn/work_line.h"
 #include "node/queues/queue/once/parcel.h"
+#include "node/queues/queue/priority_levels.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
@@ -88,6 +90,7 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   /// The end of the messages that the next piece holds.
   std::size_t end_of_piece() const;
   void note_origins();
+  void sort_by_level();
   void ask_for_room();
   void on_room(const LeaderReply& reply);
   void send_whole(QueueEndpoint& target);
@@ -115,6 +118,7 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
     std::uint32_t pieces{0};
     std::size_t messages{0}, settlements{0}, positions{0};
   } sent_;
+  std::optional<PriorityLevels> levels_;  ///< by which the messages are sorted
   std::size_t unanswered_rooms_{0};
   CommitResult room_{CommitResult::stored};
   bool is_by_operator_{false}, is_move_{false};

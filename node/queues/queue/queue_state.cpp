@@ -58,15 +58,12 @@ QueueState::QueueState(const metadata::QueueDef& def, const KeptSettings& kept_s
       queue(endpoint),
       unready(unready_messages),
       quorum(def.type == metadata::QueueType::quorum),
-      weighted(quorum && def.level == metadata::CompatLevel::v4_2),
-      ranked(quorum && def.level >= metadata::CompatLevel::v4_3),
+      weighted(PriorityLevels::of(def, *settings).weighted),
+      ranked(PriorityLevels::of(def, *settings).ranked),
       tells_failures(def.level >= metadata::CompatLevel::v4_3),
       auto_delete(def.auto_delete),
       all_kept(quorum || ledger.is_copy()),
-      top_level(static_cast<std::uint8_t>(
-          ranked     ? static_cast<int>(kHighestRank)
-          : weighted ? 1
-                     : std::clamp(settings->max_priority.value_or(0), 0, 255))),
+      top_level(PriorityLevels::of(def, *settings).top),
       ready(empty_index()),
       cursors(1) {}
 

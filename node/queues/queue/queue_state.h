@@ -15,6 +15,7 @@
 #include "node/queues/queue/delivery/delivery_window.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/ledger.h"
+#include "node/queues/queue/priority_levels.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queue/ready_index.h"
 
@@ -74,10 +75,7 @@ struct QueueState {
   }
   /// The level at which a message waits whose priority the ledger has as `kept`.
   unsigned level_of(unsigned kept) const {
-    constexpr unsigned kHighestNormal = 4;
-    if (ranked) return flip_rank(kept);
-    if (weighted) return kept > kHighestNormal ? 1 : 0;
-    return kept < top_level ? kept : top_level;
+    return PriorityLevels{weighted, ranked, top_level}.level_of(kept);
   }
   /// The level at which a message of the run waits. The record's own priority cannot tell it,
   /// because the queue may have had another type when the message arrived.

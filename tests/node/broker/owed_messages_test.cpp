@@ -1,5 +1,6 @@
 // The messages that one queue owes another, while queues and routes are removed.
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -234,6 +235,30 @@ TEST_F(OwedMessagesTest, TheRemovalOfAnotherRouteWaitsForNoRejection) {
   broker_->apply(metadata::DeleteExchange{"/", "other"}, [](const Result<void>&) {});
   env_.sync_metadata();
   EXPECT_EQ(broker_->catalogue().find_exchange("/", "other"), nullptr);
+}
+
+TEST_F(OwedMessagesTest, ACommitWithAlternatingPrioritiesTakesFewRecords) {
+  FieldTable arguments;
+  arguments.set("x-max-priority", FieldValue(std::int64_t{1}));
+  declare(client_, "urgent", true, arguments);
+  call(committer_, 1, amqp::TxSelect{});
+  for (const std::string queue : {"failed", "urgent"}) {
+    const int before = env_.logs.at(uid(queue))->appends;
+    std::vector<std::string> sent;
+    for (std::uint8_t n = 0; n < 60; ++n) {
+      Pub message{"", queue, sent.emplace_back(std::to_string(n) + std::string(3'000, ' '))};
+      message.priority = static_cast<std::uint8_t>(n % 3);
+      committer_.send(publish_frame(1, message));
+    }
+    committer_.send(1, amqp::TxCommit{});
+    pass_seconds(2);
+    EXPECT_LT(env_.logs.at(uid(queue))->appends - before, 10);
+    if (queue == "urgent")  // The priorities 1 and 2 share a level.
+      std::ranges::stable_partition(
+          sent, [](const std::string& body) { return std::stoi(body) % 3 != 0; });
+    for (const std::string& body : sent)
+      ASSERT_EQ(call(client_, 1, amqp::BasicGet{0, queue, true}).body, body);
+  }
 }
 
 }  // namespace
