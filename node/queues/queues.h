@@ -75,6 +75,7 @@ class Queues final : public QueueHost,
     auto queue = endpoint(uid);
     return queue ? queue : links_.owner.find_vacancy(uid);
   }
+  bool is_served_here(metadata::QueueUid uid) const override { return served_.contains(uid); }
   /// True when the only copy of this queue is kept by this node.
   bool is_home(const metadata::QueueDef& def) const {
     return !def.moves() && (def.home == 0 || def.home == links_.self);

@@ -468,6 +468,7 @@ class TransferHost {
   /// The endpoint that takes the transfers for a queue on any node. For a deleted queue, that may be its successor, or one that is
   /// down. Null if there is none.
   virtual std::shared_ptr<QueueEndpoint> find_target(metadata::QueueUid) const { return nullptr; }
+  virtual bool is_served_here(metadata::QueueUid) const { return false; }
   /// Returns the hash by which the deduplication window compares publishes, or MessageKey() for a message without an id.
   virtual MessageKey fingerprint_of(const MessageView&, std::uint32_t /*publisher_tag*/) const { return {}; }
   /// Counts the fingerprints of deduplication windows; null = they have no share of a budget. Outlives the queue.

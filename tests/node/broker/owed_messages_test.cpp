@@ -261,5 +261,31 @@ TEST_F(OwedMessagesTest, ACommitWithAlternatingPrioritiesTakesFewRecords) {
   }
 }
 
+TEST_F(OwedMessagesTest, OnlyALargeMessageForLocalTargetsSharesTheBlockOfItsParcel) {
+  for (const std::size_t size : {1'000U, 2U << 20}) {
+    const std::string body(size, 'r');
+    publish(client_, "jobs", body);
+    BlockRef parcel;
+    broker_->endpoint("/", "jobs")->get(1'000, true, [&parcel](const GetResult& got) {
+      const RoutedMessage message{copy_record(got.delivery->message, {}),
+                                  std::make_shared<std::vector<metadata::QueueUid>>(1, 7)};
+      parcel = pack_parcel({&message, 1}, 0, 5'000);
+    });
+    sync();
+    for (const bool is_local : {true, false}) {
+      const OpenParcel open =
+          open_parcel(MessageView(parcel->data()), 6'000, parcel, [is_local](metadata::QueueUid) {
+            return is_local;
+          }).value();
+      const bool is_shared = is_local && size > 1'000;
+      EXPECT_EQ(open.block == parcel, is_shared);
+      EXPECT_EQ(open.count, is_shared ? 2U : 1U);
+      const MessageView message(open.block->data() + open.parts.at(7).front().offset);
+      EXPECT_TRUE(message.body() == body);
+      EXPECT_EQ(message.timestamp_ms(), is_shared ? 5'000U : 6'000U);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace warren::broker::test

@@ -1,6 +1,7 @@
 #include "node/queues/queue/once/parcel.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <string>
 #include <string_view>
 
@@ -45,6 +46,17 @@ void take_routes(ByteReader& in, OpenParcel& parcel) {
   }
 }
 
+/// The parcel has arrived by the clock of the anchor's node, and its message by that of the
+/// client's. A message that is not copied keeps its time, so the two must agree.
+bool is_worth_sharing(const MessageView& parcel, std::string_view records) {
+  constexpr std::size_t kSharedBytesMin = 1 << 20;
+  constexpr Millis kArrivalSkewMaxMs = 1'000;
+  return records.size() >= kSharedBytesMin && MessageView::valid(records) &&
+         std::abs(static_cast<Millis>(parcel.timestamp_ms() -
+                                      MessageView(records.data()).timestamp_ms())) <=
+             kArrivalSkewMaxMs;
+}
+
 }  // namespace
 
 BlockRef pack_parcel(std::span<const RoutedMessage> messages, std::uint32_t publisher_tag,
@@ -61,12 +73,17 @@ BlockRef pack_parcel(std::span<const RoutedMessage> messages, std::uint32_t publ
   BlockRef block = Block::make(record_bytes(0, 0, kNoProperties.size(), bytes), kEntryFront);
   char* at = append_record(*block, header, "", "", kNoProperties);
   at += routes.copy(at, routes.size());
-  for (const RoutedMessage& message : messages)
-    at += message.block->bytes().copy(at, message.block->size());
+  for (const RoutedMessage& message : messages) {
+    message.block->bytes().copy(at, message.block->size());
+    set_arrival(at, static_cast<std::uint64_t>(wall_ms));
+    at += message.block->size();
+  }
   return block;
 }
 
-std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms) {
+std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms,
+                                      const BlockRef& block,
+                                      const std::function<bool(metadata::QueueUid)>& may_share) {
   ByteReader in(parcel.body());
   OpenParcel open;
   const std::uint8_t version = in.u8();
@@ -76,7 +93,17 @@ std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms)
     open.origins.push_back(take_varint(in));
   if (!in.ok()) return std::nullopt;
   if (open.count == 0) return open;
-  open.block = Block::copy_of(in.bytes(in.remaining()), kEntryFront);
+  const std::string_view bytes = in.bytes(in.remaining());
+  if (open.count == 1 && block->data() == parcel.raw() && is_worth_sharing(parcel, bytes) &&
+      std::ranges::all_of(open.parts, [&](const auto& part) { return may_share(part.first); })) {
+    open.block = block;
+    ++open.count;  // Otherwise a pipe would take the part for all that the block holds.
+    for (auto& [target, records] : open.parts)
+      for (RecordRef& record : records)
+        record.offset = static_cast<std::uint32_t>(bytes.data() - block->data());
+    return open;
+  }
+  open.block = Block::copy_of(bytes, kEntryFront);
   std::vector<std::uint32_t> offsets;
   offsets.reserve(open.count);
   for (std::size_t at = 0; offsets.size() < open.count;

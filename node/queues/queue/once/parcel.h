@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -29,13 +30,16 @@ BlockRef pack_parcel(std::span<const RoutedMessage> messages, std::uint32_t publ
                      Millis wall_ms);
 
 struct OpenParcel {
-  BlockRef block;  ///< has the messages, which arrive now; null if there are none
-  std::uint32_t count{0};
+  BlockRef block;          ///< has the messages, which arrive now; null if there are none
+  std::uint32_t count{0};  ///< of the block's records, which may include the parcel itself
   std::uint32_t publisher_tag{0};
   std::map<metadata::QueueUid, std::vector<RecordRef>> parts;  ///< by target
   std::vector<std::uint64_t> origins;  ///< by record number; empty if no message has one
 };
-/// Returns nothing if the parcel is malformed.
-std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms);
+/// Returns nothing if the parcel is malformed. A single large message is not copied if the parcel
+/// begins `block`, and all targets `may_share` that. It then arrives when it was packed.
+std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms,
+                                      const BlockRef& block,
+                                      const std::function<bool(metadata::QueueUid)>& may_share);
 
 }  // namespace warren::broker

@@ -172,7 +172,11 @@ bool ParcelCourier::prepare(Position name, Commit& commit, metadata::QueueUid la
   state_.ledger.pager().set_spared(run == nullptr);
   if (run == nullptr) return false;
   const MessageView message(run->block->data() + run->base + cursor_.offset);
-  auto open = open_parcel(message, state_.now_wall);
+  // The time to live of a message must not pass while its commit waits for a target or a leader.
+  const bool is_prompt = lane_target == kMainLane && commit.decided_at != 0;
+  auto open = open_parcel(message, state_.now_wall, run->block, [&](metadata::QueueUid target) {
+    return is_prompt && state_.host.is_served_here(target);
+  });
   WARREN_ASSERT(open.has_value());
   state_.pay(kParcelCost + static_cast<WorkUnits>(message.body_size()) / kParcelBytesPerUnit);
   const auto terms = std::make_shared<PublishTerms>();
