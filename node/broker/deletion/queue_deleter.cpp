@@ -211,6 +211,9 @@ void QueueDeleter::judge(bool agreed) {
     }
     const QueueDepth depth = queue->depth();
     QueueDeletion end{check_condition(asked.condition, depth), {}, depth.ready};
+    // Another deletion may have come first. A condition never discards what its remainder owes.
+    if (end.refused == QueueError::none && metadata::is_remainder(queue->def()))
+      end = {QueueError::gone, {}, 0};
     // A queue that has failed since the request began reports neither messages nor consumers.
     if (queue->has_failed()) end.refused = QueueError::home_down;
     if (asked.condition.requester.has_gone()) end.refused = QueueError::expired;

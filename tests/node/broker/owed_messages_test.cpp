@@ -136,6 +136,7 @@ TEST_F(OwedMessagesTest, ARemainderFreesTheNameAndEndsWhenItsLetterHasArrived) {
 TEST_F(OwedMessagesTest, TheDeletionOfARemainderCountsWhatItOwes) {
   leave_remainder();
   EXPECT_EQ(delete_queue(remainder(), {.empty = true}).refused, QueueError::not_empty);
+  EXPECT_EQ(delete_queue(remainder(), {.unused = true}).refused, QueueError::gone);
   EXPECT_EQ(delete_queue(remainder()).messages, 1U);
   EXPECT_EQ(remainder(), "");
 }
