@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/broker/broker.h"
 #include "node/broker/deletion/plain_deletion.h"
 #include "node/broker/deletion/route_sources.h"
@@ -35,6 +36,8 @@ std::optional<RouteRemoval> route_removal_of(const metadata::Command& command) {
 std::vector<metadata::QueueUid> RecentRejections::threatened_by(
     std::span<const metadata::Command> commands) {
   std::vector<metadata::QueueUid> uids;
+  // Without the flag, a queue would not answer while one of its commits waits for a target.
+  if (!broker_.catalogue().has_flag(Feature::lasting_transfers)) return uids;
   for (const metadata::Command& command : commands) {
     const auto removal = queues_.empty() ? std::nullopt : route_removal_of(command);
     if (!removal) continue;
