@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "base/plumbing/hashes.h"
 #include "cluster/metadata/remainder.h"
 #include "node/queues/queues.h"
 
@@ -18,15 +19,9 @@ constexpr std::size_t kMixedPieceBytesMax = 128 << 10;
 constexpr Bound<std::size_t> kPieceCopiesMax{"copies of a commit's piece", 4'096, 2};
 constexpr Bound<std::size_t> kPieceDeliveriesMax{"deliveries of a commit's piece", 2'048, 1};
 
-/// The finalizer of SplitMix64. It is a bijection, so the commits of one process never collide.
-std::uint64_t scramble(std::uint64_t value) {
-  value = (value ^ (value >> 30)) * 0xBF58476D1CE4E5B9ULL;
-  value = (value ^ (value >> 27)) * 0x94D049BB133111EBULL;
-  return value ^ (value >> 31);
-}
-
+/// split_mix() is a bijection, so the commits of one process never collide.
 std::uint64_t commit_id(const Origin& node, HolderId heir) {
-  return std::max<std::uint64_t>(1, scramble(scramble(node.member) + node.incarnation) + heir);
+  return std::max<std::uint64_t>(1, split_mix(split_mix(node.member) + node.incarnation) + heir);
 }
 
 bool is_small_message(const RoutedMessage& message) {
