@@ -89,7 +89,7 @@ void AtomicCommit::sort_by_level() {
     const auto target = find_queue(uid);
     if (!target) continue;
     const QueueSettings settings = links_.settings_for(target->def());
-    const PriorityLevels levels = PriorityLevels::of(target->def(), settings);
+    const PriorityLevels levels = PriorityLevels::of(target->def(), settings.max_priority);
     const bool needs_order =
         settings.grouping || settings.deduplicates || settings.deduplication_window_ms != 0;
     if (levels != levels_.value_or(levels) || (needs_order && levels.top != 0))
@@ -147,7 +147,8 @@ void AtomicCommit::note_origins() {
 
 void AtomicCommit::start(Done done) {
   done_ = std::move(done);
-  if ((is_move_ || is_by_operator_) && links_.queues.has_lasting_transfers()) note_origins();
+  const TransferHost& host = links_.queues;
+  if ((is_move_ || is_by_operator_) && host.has_lasting_transfers()) note_origins();
   if (!std::ranges::all_of(messages_, is_small_message)) sort_by_level();
   const auto anchor = settlements_.empty() ? choose_anchor() : source_.lock();
   anchor_ = anchor;

@@ -13,7 +13,7 @@
 
 #include "base/turn/work_line.h"
 #include "node/queues/queue/once/parcel.h"
-#include "node/queues/queue/priority_levels.h"
+#include "node/queues/queue/publishing/priority_levels.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {

@@ -73,8 +73,8 @@ void DeadLetters::send(QueueEndpoint& queue, const Delivery& message, DeathReaso
 
 bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const Key key{queue.def().uid, message.position};
-  Departure way =
-      owner_.depart(queue, message, reason, true, awaited_.targets_of(key.first, key.second));
+  Departure way = owner_.depart(queue, message, reason, true,
+                                retried_.awaited.targets_of(key.first, key.second));
   leave_out_reached(key, way);
   // A target need not be awaited if both queues are in this node's journal, which writes the
   // removal and the dead letter in one batch.
@@ -87,7 +87,7 @@ bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, De
     collect(queue.def(), LetterStrategy::unawaited, message, way);
     return false;
   }
-  for (const auto target : way.held) awaited_.add(key.first, key.second, target);
+  for (const auto target : way.held) retried_.awaited.add(key.first, key.second, target);
   const bool is_held = leave_out_held(queue.def(), way);
   collect(queue.def(), LetterStrategy::awaited, message, way, is_held);
   return true;
@@ -108,7 +108,7 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
 bool DeadLetters::leave_out_held(const metadata::QueueDef& source, Departure& way) {
   return std::erase_if(way.targets, [&](const auto& target) {
            if (!std::ranges::binary_search(way.held, target->def().uid)) return false;
-           if (held_.emplace(source.uid, target->def().uid).second)
+           if (waits_.held.emplace(source.uid, target->def().uid).second)
              tell_kept(source,
                        "the publishers of queue '" + target->def().name + "' are held back");
            return true;
@@ -212,7 +212,8 @@ void DeadLetters::follow_freshness() {
 }
 
 bool DeadLetters::is_down(metadata::QueueUid target) const {
-  const auto queue = queues_.find_target(target);
+  const TransferHost& host = queues_;
+  const auto queue = host.find_target(target);
   return queue && outlives_its_node(queue->def()) && !queue->reachable();
 }
 
@@ -235,7 +236,7 @@ metadata::QueueUid DeadLetters::refuser_of_restored(metadata::QueueUid source) c
 }
 
 bool DeadLetters::leave_out_reached(const Key& key, Departure& way) const {
-  const std::vector<std::uint64_t> reached = reached_.targets_of(key.first, key.second);
+  const std::vector<std::uint64_t> reached = retried_.reached.targets_of(key.first, key.second);
   if (reached.empty()) return false;
   std::erase_if(way.targets, [&](const auto& target) {
     return std::ranges::binary_search(reached, line_of(target->def(), way));
@@ -244,8 +245,8 @@ bool DeadLetters::leave_out_reached(const Key& key, Departure& way) const {
 }
 
 void DeadLetters::forget_targets(const Key& key) {
-  reached_.remove(key.first, key.second);
-  awaited_.remove(key.first, key.second);
+  retried_.reached.remove(key.first, key.second);
+  retried_.awaited.remove(key.first, key.second);
 }
 
 void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
@@ -267,10 +268,10 @@ void DeadLetters::on_refused(LetterRun& run, metadata::QueueUid target) {
   const bool is_awaited =
       run.strategy() == LetterStrategy::awaited && (spares_live || (part.is_durable && !is_full));
   if (!is_awaited && run.strategy() != LetterStrategy::kept) return tell_dropped(run.source());
-  if (is_down(target)) down_.emplace(run.source(), target);
+  if (is_down(target)) waits_.down.emplace(run.source(), target);
   if (is_awaited)
     for (const std::uint32_t number : part.batch->rejected)
-      awaited_.add(run.source(), run.letters()[number].position, target);
+      retried_.awaited.add(run.source(), run.letters()[number].position, target);
   run.fail_refused(target);
 }
 
@@ -313,7 +314,7 @@ void DeadLetters::report(const LetterRun& run) {
     for (const auto& [target, part] : run.parts())
       for (const RecordRef& record : part.records)
         if (const auto [position, has_failed] = letters[record.number]; has_failed)
-          reached_.add(run.source(), position, part.line);
+          retried_.reached.add(run.source(), position, part.line);
   }
   for (const auto [position, has_failed] : letters) {
     if (!has_failed) forget_targets({run.source(), position});
@@ -345,10 +346,10 @@ void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   }
   sent_.erase(first, end);
   std::erase_if(answered_, [queue](const RunRef& run) { return run->source() == queue; });
-  reached_.remove_all(queue);
+  retried_.reached.remove_all(queue);
   // A remainder begins with a new term, and its exchange is often deleted right afterwards.
   const metadata::QueueDef* const def = owner_.listed(queue);
-  if (def == nullptr || !metadata::is_remainder(*def)) awaited_.remove_all(queue);
+  if (def == nullptr || !metadata::is_remainder(*def)) retried_.awaited.remove_all(queue);
   told_.erase(queue);
   restore_refusals_.erase(queue);
 }

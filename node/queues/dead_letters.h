@@ -51,10 +51,10 @@ class DeadLetters {
   void answer();
   /// Has the dead letters sent again that wait for a queue which is not held any more.
   void retry_held(const std::function<bool(metadata::QueueUid)>& is_held) {
-    retry_unless(held_, is_held);
+    retry_unless(waits_.held, is_held);
   }
   /// The same for a queue that was down. Call periodically.
-  void retry_returned() { retry_unless(down_, std::bind_front(&DeadLetters::is_down, this)); }
+  void retry_returned() { retry_unless(waits_.down, std::bind_front(&DeadLetters::is_down, this)); }
   /// The full queue that has just refused messages of a restore which `source` keeps; 0 = none.
   metadata::QueueUid refuser_of_restored(metadata::QueueUid source) const;
   /// The queue was deleted, or another node leads it.
@@ -96,6 +96,15 @@ class DeadLetters {
   using RunRef = std::shared_ptr<LetterRun>;
   // Source and target queues.
   using Waits = std::set<std::pair<metadata::QueueUid, metadata::QueueUid>>;
+  /// The waits for targets that are held, and for those that are down.
+  struct Obstacles {
+    Waits held, down;
+  };
+  /// The letters that must be sent again.
+  struct RetriedLetters {
+    LettersByTarget reached;  ///< by line_of() the target: a queue of this name has accepted them
+    LettersByTarget awaited;  ///< by uid: the default strategy has routed them to this target
+  };
 
   /// `has_failed` says that the dead letter must be sent again, whatever these targets answer.
   void collect(const metadata::QueueDef& source, LetterStrategy strategy, const Delivery& message,
@@ -139,11 +148,7 @@ class DeadLetters {
   std::map<RunKey, RunRef> sent_;  // some target has not answered
   std::deque<RunRef> answered_;    // the source has not been told
   bool is_in_line_{false};
-  /// By line_of() the target: messages that must be sent again, but that a queue of this name has
-  /// already accepted.
-  LettersByTarget reached_;
-  /// By uid: the targets that letters of the default strategy were routed to, and still wait for.
-  LettersByTarget awaited_;
+  RetriedLetters retried_;
   std::uint64_t last_run_{0};
   std::size_t under_way_{0}, of_movable_{0}, unawaited_{0};
   bool holds_all_{false};
@@ -154,8 +159,8 @@ class DeadLetters {
   std::set<metadata::QueueUid> waiting_;
   std::set<metadata::QueueUid> awaiting_metadata_;
   std::pair<metadata::Freshness, bool> awaited_in_;  // with lacks_majority(), when the first began
-  Waits held_, down_;                                // their targets are held, or are down
-  std::set<metadata::QueueUid> released_;            // sources that retry after the next answers
+  Obstacles waits_;
+  std::set<metadata::QueueUid> released_;  // sources that retry after the next answers
 };
 
 }  // namespace warren::broker

@@ -71,11 +71,6 @@ class Queues final : public QueueHost,
   std::shared_ptr<Queue> queue(metadata::QueueUid uid) const;
   /// The endpoint of a queue on any node; null if no queue has this uid.
   std::shared_ptr<QueueEndpoint> endpoint(metadata::QueueUid uid) const;
-  std::shared_ptr<QueueEndpoint> find_target(metadata::QueueUid uid) const override {
-    auto queue = endpoint(uid);
-    return queue ? queue : links_.owner.find_vacancy(uid);
-  }
-  bool is_served_here(metadata::QueueUid uid) const override { return served_.contains(uid); }
   /// True when the only copy of this queue is kept by this node.
   bool is_home(const metadata::QueueDef& def) const {
     return !def.moves() && (def.home == 0 || def.home == links_.self);
@@ -90,8 +85,6 @@ class Queues final : public QueueHost,
   /// The queues that have been leaderless for less than `ms`. Empty if thousands of queues are
   /// leaderless.
   std::vector<metadata::QueueUid> awaiting_leader(Millis ms) const;
-
-  bool has_lasting_transfers() const override { return links_.owner.has_lasting_transfers(); }
 
   /// The queues and copies that are out of service.
   QueueFaults& faults() { return faults_; }
@@ -186,6 +179,12 @@ class Queues final : public QueueHost,
                         DeathReason reason) override {
     dead_letters_.send_kept(queue, message, reason);
   }
+  std::shared_ptr<QueueEndpoint> find_target(metadata::QueueUid uid) const override {
+    auto queue = endpoint(uid);
+    return queue ? queue : links_.owner.find_vacancy(uid);
+  }
+  bool is_served_here(metadata::QueueUid uid) const override { return served_.contains(uid); }
+  bool has_lasting_transfers() const override { return links_.owner.has_lasting_transfers(); }
   bool may_repeat_letters(metadata::QueueUid uid) const override {
     return dead_letters_.may_repeat(uid);
   }

@@ -36,7 +36,7 @@ std::uint64_t digest_of(const broker::Recorded& queue) {
 
 std::uint64_t digest_of(const broker::StreamIndex& stream) {
   const std::uint64_t digest = digest_with(1, {stream.first(), stream.next(), stream.bytes()});
-  const broker::ReceivedTransfers& received = stream.received();
+  const broker::ReceivedTransfers& received = stream.repeats().received;
   return received.empty() ? digest : digest_with(digest, {received.range_count()});
 }
 

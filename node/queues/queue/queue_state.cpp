@@ -58,12 +58,12 @@ QueueState::QueueState(const metadata::QueueDef& def, const KeptSettings& kept_s
       queue(endpoint),
       unready(unready_messages),
       quorum(def.type == metadata::QueueType::quorum),
-      weighted(PriorityLevels::of(def, *settings).weighted),
-      ranked(PriorityLevels::of(def, *settings).ranked),
+      weighted(PriorityLevels::of(def, settings->max_priority).weighted),
+      ranked(PriorityLevels::of(def, settings->max_priority).ranked),
       tells_failures(def.level >= metadata::CompatLevel::v4_3),
       auto_delete(def.auto_delete),
       all_kept(quorum || ledger.is_copy()),
-      top_level(PriorityLevels::of(def, *settings).top),
+      top_level(PriorityLevels::of(def, settings->max_priority).top),
       ready(empty_index()),
       cursors(1) {}
 

@@ -15,7 +15,7 @@
 #include "node/queues/queue/delivery/delivery_window.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/ledger.h"
-#include "node/queues/queue/priority_levels.h"
+#include "node/queues/queue/publishing/priority_levels.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queue/ready_index.h"
 

@@ -42,8 +42,8 @@ Error damaged_index() { return make_error(Errc::corruption, "stream checkpoint: 
 // ---- what the records say -----------------------------------------------------------------------
 
 void StreamIndex::add(LogIndex entry, const Chunk& chunk, std::size_t bytes) {
-  if (chunk.origin.sequence != 0) producers_.replay(chunk.origin, chunk.refused);
-  if (chunk.receipt) received_.add(*chunk.receipt);
+  if (chunk.origin.sequence != 0) repeats_.producers.replay(chunk.origin, chunk.refused);
+  if (chunk.receipt) repeats_.received.add(*chunk.receipt);
   if (chunk.count == 0) return;  // A stored offset has an origin, but no messages.
   if (chunk.in_outbox) return follow().add_to_outbox(entry, chunk, bytes);
   const bool begins =
@@ -181,9 +181,10 @@ std::size_t StreamIndex::mean_entry_bytes(LogIndex entry) const {
 
 std::size_t StreamIndex::memory_bytes() const {
   return sizeof *this + blocks_.size() * sizeof(Block) + segments_.size() * sizeof(Segment) +
-         chunks_.memory_bytes() + transfers_.memory_bytes() + received_.memory_bytes() +
-         offsets_.memory_bytes() + sequences_.memory_bytes() + fences_.memory_bytes() +
-         offsets_.erasures.memory_bytes() + (follow_ ? follow_->outbox().memory_bytes() : 0);
+         chunks_.memory_bytes() + repeats_.transfers.memory_bytes() +
+         repeats_.received.memory_bytes() + offsets_.memory_bytes() + sequences_.memory_bytes() +
+         fences_.memory_bytes() + offsets_.erasures.memory_bytes() +
+         (follow_ ? follow_->outbox().memory_bytes() : 0);
 }
 
 // ---- checkpoints --------------------------------------------------------------------------------
@@ -216,10 +217,12 @@ StreamIndex::Rows StreamIndex::changed_rows() {
   put_varint(head, next_);
   if (released_) put_varint(head, *released_);
   rows.emplace_back(std::string(1, kIndexHead), std::move(head));
-  if (!producers_.empty()) rows.emplace_back(std::string(1, kProducers), producers_.encode());
-  if (transfers_.take_changed()) rows.emplace_back(std::string(1, kTransfers), transfers_.encode());
-  if (received_.take_changed())
-    rows.emplace_back(std::string(1, kStreamReceipts), received_.encode());
+  if (!repeats_.producers.empty())
+    rows.emplace_back(std::string(1, kProducers), repeats_.producers.encode());
+  if (repeats_.transfers.take_changed())
+    rows.emplace_back(std::string(1, kTransfers), repeats_.transfers.encode());
+  if (repeats_.received.take_changed())
+    rows.emplace_back(std::string(1, kStreamReceipts), repeats_.received.encode());
   offsets_.add_changed_rows(rows);
   sequences_.add_changed_rows(rows);
   fences_.add_changed_rows(rows);
@@ -238,9 +241,9 @@ StreamIndex::Rows StreamIndex::changed_rows() {
 }
 
 Result<void> StreamIndex::restore(std::string_view key, std::string_view value) {
-  if (key.size() == 1 && key.front() == kProducers) return producers_.restore(value);
-  if (key.size() == 1 && key.front() == kTransfers) return transfers_.restore(value);
-  if (key.size() == 1 && key.front() == kStreamReceipts) return received_.restore(value);
+  if (key.size() == 1 && key.front() == kProducers) return repeats_.producers.restore(value);
+  if (key.size() == 1 && key.front() == kTransfers) return repeats_.transfers.restore(value);
+  if (key.size() == 1 && key.front() == kStreamReceipts) return repeats_.received.restore(value);
   if (offsets_.owns(key)) return offsets_.restore(key, value);
   if (sequences_.owns(key)) return sequences_.restore(key, value);
   if (fences_.owns(key)) return fences_.restore(key, value);

@@ -37,7 +37,7 @@ class StreamIndex {
   /// Adds a committed entry of `bytes` bytes.
   void add(LogIndex entry, const Chunk& chunk, std::size_t bytes);
   /// Records that this message from a delayed exchange has reached the stream.
-  void came(const MessageView& message) { transfers_.note(message); }
+  void came(const MessageView& message) { repeats_.transfers.note(message); }
   /// Drops the segments before the one that begins with `first`.
   void cut(Position first);
   /// Records that only the chunks are needed of the entries up to `through`.
@@ -78,9 +78,13 @@ class StreamIndex {
     Millis last_ms{0};
   };
   const std::deque<Segment>& segments() const { return segments_; }
-  const Producers& producers() const { return producers_; }
-  const Transfers& transfers() const { return transfers_; }
-  const ReceivedTransfers& received() const { return received_; }
+  /// The state by which the stream recognises a message that comes again.
+  struct Repeats {
+    Producers producers;
+    Transfers transfers;
+    ReceivedTransfers received;
+  };
+  const Repeats& repeats() const { return repeats_; }
   /// The stored offsets and the highest publishing ids of the stream protocol.
   const TrackedOffsets& offsets() const { return offsets_; }
   const TrackedNumbers& sequences() const { return sequences_; }
@@ -136,9 +140,7 @@ class StreamIndex {
   Position next_{1};
   Position last_first_{0};
   std::uint64_t bytes_{0};
-  Producers producers_;
-  Transfers transfers_;
-  ReceivedTransfers received_;
+  Repeats repeats_;
   TrackedOffsets offsets_{TrackedNumbers('o'), TrackedNumbers('r')};
   TrackedNumbers sequences_{'w'}, fences_{'f'};
   std::shared_ptr<FollowIndex> follow_;

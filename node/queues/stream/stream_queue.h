@@ -83,10 +83,7 @@ class StreamQueue final : public ServedQueue {
 
   using Reader = StreamReader;
   /// The state that detects duplicate publishes.
-  struct Taken {
-    Producers producers;
-    Transfers transfers;
-    ReceivedTransfers received;
+  struct Taken : StreamIndex::Repeats {
     PackIntake packs{};
   };
   /// The subscriptions of the stream protocol that read no messages, and the questions of readers.

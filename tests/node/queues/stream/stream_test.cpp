@@ -270,7 +270,7 @@ TEST_F(StreamTest, a_delayed_message_comes_once) {
     if (value) rows[key] = *value;
   StreamIndex again;
   for (const auto& [key, value] : rows) ASSERT_TRUE(again.restore(key, value));
-  EXPECT_EQ(again.transfers().encode(), machine_.index()->transfers().encode());
+  EXPECT_EQ(again.repeats().transfers.encode(), machine_.index()->repeats().transfers.encode());
   EXPECT_EQ(read("first"), (Bodies{"1", "2"}));
   EXPECT_EQ(publisher_.settled.size(), 4U);
 }
@@ -381,8 +381,8 @@ TEST_F(StreamTransferTest, ACheckpointKeepsTheReceipts) {
   run();
   StreamIndex saved = *machine_.index(), restored;
   for (const auto& [key, value] : saved.changed_rows()) ASSERT_TRUE(restored.restore(key, *value));
-  EXPECT_TRUE(restored.received().contains(7, {100, 3}));
-  EXPECT_FALSE(restored.received().contains(7, {100, 2}));
+  EXPECT_TRUE(restored.repeats().received.contains(7, {100, 3}));
+  EXPECT_FALSE(restored.repeats().received.contains(7, {100, 2}));
 }
 
 class RepeatedOffsetTest : public StreamTest {

@@ -3,10 +3,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 
 #include "cluster/metadata/types.h"
 #include "node/message/ranked_priority.h"
-#include "node/queues/queue/queue_settings.h"
 
 namespace warren::broker {
 
@@ -15,10 +15,9 @@ struct PriorityLevels {
   bool ranked{false};    ///< a quorum queue of level 4.3, which has 32 strict priorities
   std::uint8_t top{0};   ///< the highest level
 
-  static PriorityLevels of(const metadata::QueueDef& def, const QueueSettings& settings) {
+  static PriorityLevels of(const metadata::QueueDef& def, std::optional<int> max_priority) {
     if (def.type != metadata::QueueType::quorum || def.level < metadata::CompatLevel::v4_2)
-      return {.top =
-                  static_cast<std::uint8_t>(std::clamp(settings.max_priority.value_or(0), 0, 255))};
+      return {.top = static_cast<std::uint8_t>(std::clamp(max_priority.value_or(0), 0, 255))};
     if (def.level == metadata::CompatLevel::v4_2) return {.weighted = true, .top = 1};
     return {.ranked = true, .top = kHighestRank};
   }
