@@ -158,19 +158,18 @@ handlers:
       summary: Lists the messages that wait in a delayed exchange
       returns: DelayedPage
       query: [from, limit, message_id, base64]
-      statuses: {501: The exchange's leader runs a release before 0.6.0.}
     cancel_delayed_messages:
       summary: Removes delayed messages before they are due
       body: DelayedChoice
       strict: true
       returns: DelayedReport
-      statuses: {501: The exchange's leader runs a release before 0.6.0., 503: The work was interrupted.}
+      statuses: {503: The work was interrupted.}
     release_delayed_messages:
       summary: Routes delayed messages before they are due
       body: DelayedChoice
       strict: true
       returns: DelayedReport
-      statuses: {501: The feature flag `delayed_release` is not enabled., 503: The work was interrupted.}
+      statuses: {503: The work was interrupted.}
     explain_route: {summary: Explains where an exchange would route a message, returns: Explanation, query: [key]}
 
   Queues:

@@ -54,9 +54,9 @@ class QueueStores {
   /// Connects the stream that receives the answers of a log from lead_log().
   // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep the pointer.
   virtual void attach_stream(metadata::QueueUid, std::shared_ptr<ServedQueue>) {}
-  /// This node's copy of a stream that another node leads in `term`. It is null if there is none,
-  /// or if the cluster lacks the flag `body_references`. The caller may keep only a weak pointer,
-  /// which expires with the copy and with the next call.
+  /// This node's copy of a stream that another node leads in `term`. It is null if there is none.
+  /// The caller may keep only a weak pointer, which expires with the copy and with the next call
+  /// for the same stream.
   virtual std::shared_ptr<StreamCopy> open_stream_copy(metadata::QueueUid, std::uint64_t /*term*/) {
     return nullptr;
   }

@@ -12,7 +12,7 @@
 
 namespace warren::broker {
 
-/// The body of a kOffsetRequest from a node that knows that the flag `offset_origins` is enabled.
+/// The body of a kOffsetRequest that asks the leader to log the offset's origin.
 inline constexpr std::string_view kLogOrigin = "1";
 /// The kind of the log record. It must differ from every codec::Kind and every Tracked.
 inline constexpr char kOffsetOriginKind = 68;

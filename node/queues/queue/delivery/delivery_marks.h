@@ -42,7 +42,7 @@ struct DeliveryMarks {
   Position delivered_below() const;
   /// The highest watermark of any scope.
   Position reserved_below() const;
-  /// Whether `all` says everything, so that a node without the flag delivery_marks can read it.
+  /// Whether `all` says everything, so that the short form of the record suffices.
   bool is_plain() const { return higher.empty() && !had_consumer && roster.empty(); }
   bool operator==(const DeliveryMarks&) const = default;
 };
