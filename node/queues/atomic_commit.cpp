@@ -277,7 +277,10 @@ void AtomicCommit::on_answer(const PublishBatch& batch) {
     if (refusal.reason == RefusalReason::maxlen) return finish(CommitResult::full);
     if (refusal.reason == RefusalReason::not_held) return finish(CommitResult::not_held);
   }
-  if (!find_queue(anchor_uid_)) return finish(CommitResult::deleted);
+  // An anchor that is being dropped answers while it still has an endpoint.
+  const TransferHost& host = links_.queues;
+  if (!find_queue(anchor_uid_) || host.is_deleted(anchor_uid_))
+    return finish(CommitResult::deleted);
   finish(has_sent_decision_ ? CommitResult::unknown : CommitResult::unavailable);
 }
 

@@ -167,7 +167,7 @@ TEST_F(OwedMessagesTest, ACommitThatMeetsAProposedDeletionOfItsAnchorSendsNothin
   sync_queues();
   sync();
   EXPECT_EQ(ready("copies"), 0U);
-  EXPECT_EQ(closed_with(committer_.receive()), 406);
+  EXPECT_EQ(closed_with(committer_.receive()), 404);
 }
 
 TEST_F(OwedMessagesTest, ACommitGoesOnIfTheDeletionOfItsAnchorFails) {
