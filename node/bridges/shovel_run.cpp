@@ -158,8 +158,11 @@ std::optional<shovel::StreamPlace> ShovelRun::stored_place(const std::string& qu
 }
 
 void ShovelRun::store_place(bool at_once) {
-  if (const auto reached = shovel_ && !finished_ ? shovel_->stream_place() : std::nullopt)
-    place_.store(*reached, at_once);
+  const auto reached = shovel_ && !finished_ ? shovel_->stream_place() : std::nullopt;
+  if (!reached) return;
+  // The stream may have been replaced since the record was loaded.
+  if (shovel_->status().state == State::running) stored_place(shovel_->source_queue());
+  place_.store(*reached, at_once);
 }
 
 void ShovelRun::look_at_unconfirmed_moves() {
