@@ -88,6 +88,10 @@ def test_a_shovel_continues_in_its_stream_unless_that_is_replaced(bed, uri):
     bed.channel("n1").queue_delete("events")
     append(bed, "vwxyz")
     eq(take(bed, "vwxyz"), list("vwxyz"))
+    time.sleep(2)
+    restart(bed, "n1")
+    append(bed, "!")
+    eq(take(bed, "!"), ["!"])
 
 
 @case(1, weight=8, **OURS)
@@ -98,12 +102,12 @@ def test_a_shovel_skips_no_message_of_a_stream_that_its_destination_refuses(bed)
     eq(sorted(take(bed, "abc")), ["a", "bbb", "c"])
 
 
-def auto_delete_queue(bed, host, **login):
+def auto_delete_queue(bed, host, arguments=None):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("orders", durable=True, auto_delete=True)
-    worker = bed.channel(host, **login)
+    worker = bed.channel(host)
     worker.basic_qos(prefetch_count=1)
-    worker.basic_consume("orders", lambda *_: None)
+    worker.basic_consume("orders", lambda *_: None, arguments=arguments)
     for body in numbers(10):
         send(channel, "orders", body)
     return worker
@@ -141,20 +145,31 @@ def test_an_auto_delete_queue_outlasts_the_permission_of_its_consumer(bed, host)
     stays_until_a_consumer_has_left(bed)
 
 
+@case(weight=16, **OURS)
+def test_an_auto_delete_queue_outlasts_a_consumer_that_is_cancelled_at_a_failover(bed):
+    worker = auto_delete_queue(bed, "n2", {"x-cancel-on-ha-failover": True})
+    bed.await_copies("n1")
+    until(lambda: bed.ctl("n1", "transfer_leadership", "orders", bed["n3"].node, tool="rabbitmq-queues"),
+          "n3 leads")
+    await_cancel(worker)
+    time.sleep(BEYOND_THE_WAIT_FOR_CONSUMERS_S)
+    stays_until_a_consumer_has_left(bed)
+
+
 @case(1, weight=5, **OURS)
 def test_a_restore_keeps_arguments_that_are_not_text(bed):
     channel = bed.channel("n1", confirm=True)
     tenants = {"first": {"tenant": b"\xff\x01"}, "second": {"tenant": b"\xfe\x01"},
-               "nested": {"tenant": [b"\x80", "text"]}}
+               "nested": {"tenant": [b"\x80", "text"], "number": 7}}
     channel.exchange_declare("shop", "headers", durable=True)
     for queue, arguments in tenants.items():
         channel.queue_declare(queue, durable=True, arguments=arguments)
         channel.queue_bind(queue, "shop", arguments=arguments)
     backup(bed, "n1", "create all.bak")
-    channel.exchange_delete("shop")
-    for _ in range(2):  # The second restore finds the bindings.
-        backup(bed, "n1", "restore all.bak", code=None)
+    backup(bed, "n1", "restore all.bak")  # It finds the bindings, and adds none.
     eq(len([row for row in bed.rows("n1", "list_bindings") if row["source_name"] == "shop"]), 3)
+    channel.exchange_delete("shop")
+    backup(bed, "n1", "restore all.bak")
     for queue, headers in tenants.items():
         send(channel, "", queue, exchange="shop", headers=headers)
     for queue in tenants:

@@ -2,6 +2,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "base/json_text.h"
 #include "base/lenient_json.h"
 #include "base/plumbing/json_reader.h"
 #include "cluster/metadata/balancing_record.h"
@@ -466,8 +467,13 @@ class Importer {
           if (!table) continue;
           metadata::BindingDef plain = existing;
           plain.arguments = std::move(*table);
-          as_imported_->emplace(name,
-                                metadata::binding_key(metadata::normalised(std::move(plain))));
+          as_imported_->emplace(name, metadata::binding_key(metadata::normalised(plain)));
+          json::object exported{{"arguments", table_to_json(existing.arguments)}};
+          put_exact_arguments(exported, existing.arguments);
+          if (exported.size() == 1) continue;
+          const json::value read = parsed_json(json_text(exported));
+          if (auto exact = read_exact_arguments(Fields(object_of(read), {}))) plain.arguments = std::move(*exact);
+          as_imported_->emplace(name, metadata::binding_key(metadata::normalised(std::move(plain))));
         }
     }
     return as_imported_->contains({def.vhost, metadata::binding_key(metadata::normalised(def))});
