@@ -5,8 +5,22 @@
 
 #include "node/broker/fairness/fair_admission.h"
 #include "node/broker/obeyed_settings.h"
+#include "node/message/copy_record.h"
 
 namespace warren::broker {
+namespace {
+
+/// The commit has its own copy of each message. After its decision, a message that can be neither
+/// returned nor a direct reply is only counted, which needs no body.
+void release_large_bodies(KeptPublishes& messages) {
+  constexpr std::size_t kLargeBytes = 1 << 20;
+  for (KeptPublish& kept : messages)
+    if (kept.block->size() >= kLargeBytes && kept.unroutable == IfUnroutable::drop &&
+        kept.reply_token.empty())
+      kept.block = copy_record(MessageView(kept.block->data()), {.without_content = true});
+}
+
+}  // namespace
 
 /// The failures that RabbitMQ also reports begin with its words, which programs may look for.
 const char* failure_text(TransactionCommit::Outcome outcome) {
@@ -191,6 +205,7 @@ void TransactionCommit::begin_atomic() {
     return;
   }
   stage_ = Stage::deciding;
+  if (!links_.caller.vhost().tracing) release_large_bodies(messages_);
   atomic_->start([this, alive = links_.caller.alive()](CommitResult result) {
     if (!alive.expired()) on_result(result);
   });

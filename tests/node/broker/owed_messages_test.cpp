@@ -288,5 +288,20 @@ TEST_F(OwedMessagesTest, OnlyALargeMessageForLocalTargetsSharesTheBlockOfItsParc
   }
 }
 
+TEST_F(OwedMessagesTest, ACommitStoresAndReturnsItsLargeMessagesWhole) {
+  const std::string body(2 << 20, 'r');
+  call(committer_, 1, amqp::TxSelect{});
+  for (const char* queue : {"jobs", "failed", "missing"})
+    committer_.send(publish_frame(1, Pub{"", queue, body, queue[0] != 'j'}));
+  committer_.send(1, amqp::TxCommit{});
+  pass_seconds(3);
+  const auto answers = committer_.receive();
+  ASSERT_EQ(answers.size(), 2U);
+  EXPECT_EQ(answers.front().id(), amqp::BasicReturn::kId);
+  EXPECT_TRUE(answers.front().body == body);
+  for (const char* queue : {"jobs", "failed"})
+    EXPECT_TRUE(call(client_, 1, amqp::BasicGet{0, queue, true}).body == body);
+}
+
 }  // namespace
 }  // namespace warren::broker::test
