@@ -647,13 +647,14 @@ class GroupEndTest : public GroupTest {
     everywhere(metadata::DeleteQueue{"/", "q"});
     run();
     const auto said = c.receive();
-    ASSERT_EQ(said.size(), 2U) << "the commit's answer and the channel's, and nothing to the consumer";
+    ASSERT_EQ(said.size(), 3U) << "the consumer's end, the commit's answer and the channel's";
+    EXPECT_EQ(said.front().id(), amqp::BasicCancel::kId);
     EXPECT_EQ(said.back().id(), amqp::ChannelCloseOk::kId);
   }
 };
 
-TEST_F(GroupEndTest, AClosedChannelsConsumerHearsNothingOfAQueueWithoutALeader) { close_and_delete(2, false); }
-TEST_F(GroupEndTest, AClosedChannelsConsumerHearsNothingOfAQueueOfItsNode) { close_and_delete(1, true); }
+TEST_F(GroupEndTest, NothingFollowsTheCloseOkWhenAQueueWithoutALeaderEnds) { close_and_delete(2, false); }
+TEST_F(GroupEndTest, NothingFollowsTheCloseOkWhenAQueueOfItsNodeEnds) { close_and_delete(1, true); }
 
 }  // namespace
 }  // namespace warren::broker::test

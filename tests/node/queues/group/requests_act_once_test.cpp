@@ -12,10 +12,6 @@ class RequestsActOnceTest : public GraceFixture {
   static constexpr amqp::QueuePurge kPurge{0, "q", false};
 
   RequestsActOnceTest() { broker(1).clients().rooms().requests().set_limit(60'000); }
-  void begin_with_ids(GracePlot plot) {
-    everywhere(metadata::PutCluster{{std::string(16, 'c'), "rabbit@a", {"purge_ids"}}});
-    begin(plot);
-  }
   void purge_and_lose_the_answer() {
     net_.stalled = {2, 1};
     caller_.send(1, kPurge);
@@ -43,7 +39,7 @@ class RequestsActOnceTest : public GraceFixture {
 };
 
 TEST_F(RequestsActOnceTest, AClockThatIsBehindDropsNoPurgeOfACallerThatLeavesAtOnce) {
-  begin_with_ids(GracePlot::leader_stays);
+  begin(GracePlot::leader_stays);
   submit({"a", "b"});
   node(1).env->clock.jump_wall(-5'000);
   broker(1).endpoint("/", "q")->purge({RequestKind::purge, Requester([] { return false; })},
@@ -53,7 +49,7 @@ TEST_F(RequestsActOnceTest, AClockThatIsBehindDropsNoPurgeOfACallerThatLeavesAtO
 }
 
 TEST_F(RequestsActOnceTest, ARepeatedPurgeSparesLaterAndReturnedMessagesAtTheNextLeader) {
-  begin_with_ids(GracePlot::leader_stays);
+  begin(GracePlot::leader_stays);
   TestClient& worker = worker_on(3, {1});
   submit({"held", "a", "b"});
   purge_and_lose_the_answer();
@@ -68,7 +64,7 @@ TEST_F(RequestsActOnceTest, ARepeatedPurgeSparesLaterAndReturnedMessagesAtTheNex
 }
 
 TEST_F(RequestsActOnceTest, ACheckpointKeepsTheIdOfAPurgeThatFoundNothing) {
-  begin_with_ids(GracePlot::leader_stays);
+  begin(GracePlot::leader_stays);
   purge_and_lose_the_answer();
   Producers restored;
   for (const auto& [key, value] : queue_.copy(3).all_rows())
@@ -82,7 +78,7 @@ TEST_F(RequestsActOnceTest, ACheckpointKeepsTheIdOfAPurgeThatFoundNothing) {
 }
 
 TEST_F(RequestsActOnceTest, APurgeThatWasNeverCommittedActsAtTheNextLeader) {
-  begin_with_ids(GracePlot::leader_stays);
+  begin(GracePlot::leader_stays);
   submit({"a"});
   caller_.send(1, kPurge);
   settle();
@@ -93,7 +89,7 @@ TEST_F(RequestsActOnceTest, APurgeThatWasNeverCommittedActsAtTheNextLeader) {
 }
 
 TEST_F(RequestsActOnceTest, APurgeOfANonDurableQueueActsOnce) {
-  begin_with_ids(GracePlot::without_replicas);
+  begin(GracePlot::without_replicas);
   submit({"a", "b"});
   purge_and_lose_the_answer();
   submit({"later"});
@@ -103,18 +99,8 @@ TEST_F(RequestsActOnceTest, APurgeOfANonDurableQueueActsOnce) {
   EXPECT_EQ(ready_on(2, "q"), 1U);
 }
 
-TEST_F(RequestsActOnceTest, APurgeWithoutAnIdIsNotRepeated) {
-  begin(GracePlot::leader_stays);
-  purge_and_lose_the_answer();
-  submit({"later"});
-  come_back();
-  elapse(3'000);
-  EXPECT_EQ(closed_with(caller_.receive()), 541);
-  EXPECT_EQ(stats().ready, 1U);
-}
-
 TEST_F(RequestsActOnceTest, WaitingRequestsEndWithTheirClients) {
-  begin_with_ids(GracePlot::leader_stays);
+  begin(GracePlot::leader_stays);
   TestClient& deleting = client_on(1);
   fall_silent();
   caller_.send(1, kPurge);
@@ -130,7 +116,7 @@ TEST_F(RequestsActOnceTest, WaitingRequestsEndWithTheirClients) {
 }
 
 TEST_F(RequestsActOnceTest, APurgeThatOutlastsItsClientOnTheWireDoesNotAct) {
-  begin_with_ids(GracePlot::leader_stays);
+  begin(GracePlot::leader_stays);
   send_into_a_stalled_wire(kPurge);
   caller_.disconnect();
   submit({"later"});
@@ -139,7 +125,7 @@ TEST_F(RequestsActOnceTest, APurgeThatOutlastsItsClientOnTheWireDoesNotAct) {
 }
 
 TEST_F(RequestsActOnceTest, AConditionalDeletionThatOutlastsItsClientOnTheWireDoesNotAct) {
-  begin_with_ids(GracePlot::leader_stays);
+  begin(GracePlot::leader_stays);
   send_into_a_stalled_wire(amqp::QueueDelete{.queue = "q", .if_unused = true});
   caller_.disconnect();
   release_wire();
@@ -148,7 +134,7 @@ TEST_F(RequestsActOnceTest, AConditionalDeletionThatOutlastsItsClientOnTheWireDo
 
 TEST_F(RequestsActOnceTest, APurgeActsAlthoughTheLeadersClockIsAnHourAhead) {
   node(2).env->clock.advance(3'600'000);
-  begin_with_ids(GracePlot::leader_stays);
+  begin(GracePlot::leader_stays);
   submit({"a"});
   caller_.send(1, kPurge);
   run();
@@ -156,7 +142,7 @@ TEST_F(RequestsActOnceTest, APurgeActsAlthoughTheLeadersClockIsAnHourAhead) {
 }
 
 TEST_F(RequestsActOnceTest, ACloseWaitsForANowaitPurge) {
-  begin_with_ids(GracePlot::leader_stays);
+  begin(GracePlot::leader_stays);
   submit({"a"});
   fall_silent();
   caller_.send(1, amqp::QueuePurge{0, "q", true});
@@ -169,7 +155,7 @@ TEST_F(RequestsActOnceTest, ACloseWaitsForANowaitPurge) {
 }
 
 TEST_F(RequestsActOnceTest, APurgeInTheGraceLeavesHeldJobsAndLaterMessages) {
-  begin_with_ids(GracePlot::leader_is_silent);
+  begin(GracePlot::leader_is_silent);
   worker_on(1, {1});
   submit({"held", "a", "b"});
   TestClient& purging = client_on(3);
@@ -188,7 +174,7 @@ TEST_F(RequestsActOnceTest, APurgeInTheGraceLeavesHeldJobsAndLaterMessages) {
 }
 
 TEST_F(RequestsActOnceTest, APurgeInTheGraceActsOnceIfTheLeaderChangesAgain) {
-  begin_with_ids(GracePlot::leader_is_silent);
+  begin(GracePlot::leader_is_silent);
   worker_on(1, {5'000});
   submit(Texts(5'000, "held"));
   TestClient& purging = client_on(3);
@@ -206,7 +192,7 @@ TEST_F(RequestsActOnceTest, APurgeInTheGraceActsOnceIfTheLeaderChangesAgain) {
 }
 
 TEST_F(RequestsActOnceTest, APurgeWhoseCallerLeavesWhileWithheldMessagesAreReadRemovesNothing) {
-  begin_with_ids(GracePlot::leader_is_silent);
+  begin(GracePlot::leader_is_silent);
   worker_on(1, {5'000});
   submit(Texts(5'000, "held"));
   fall_silent();

@@ -1,5 +1,6 @@
 // Reply queues are managed by their own node and known to the others, without needing a majority.
 
+#include "node/broker/owners/local_owners.h"
 #include "tests/node/queues/pipe/pipe_fixture.h"
 
 namespace warren::broker::test {
@@ -86,6 +87,11 @@ TEST_F(NodeLocalQueuesTest, ReconnectedMemberLearnsOfReplyQueues) {
   kill(1);
   give_up(2, 1);
   give_up(3, 1);
+  EXPECT_TRUE(known(2, name) && known(3, name)) << "its node may only be silent";
+  pass(
+      broker(2).clients().owners().silent_members.wait_before(membership::Reaction::delete_queues));
+  for (const MemberId id : {2, 3}) broker(id).tick();
+  settle();
   EXPECT_FALSE(known(2, name) || known(3, name));
 }
 

@@ -103,7 +103,7 @@ TEST_F(JournalPipeLossTest, CLU28_TheNextSessionDoesNotWaitForFramesOfTheLast) {
     to("q");
     turn(node(1));
   }
-  ASSERT_EQ(net_.wire(1, 2).size(), 3U) << "a slow link";
+  ASSERT_EQ(net_.wire(1, 2).size(), 4U) << "a slow link, with three messages and one notice";
   broker(1).pipes().on_node_down(2);
   turn(node(1));
   for (const std::string& frame : net_.wire(1, 2))
