@@ -127,6 +127,8 @@ TEST_F(DeliveryMarksCrowdTest, AnAutoDeleteQueueEndsIfItsConsumersDieWithTheLead
   run_with_timers(60);
   crowd_.kill(1);
   run_with_timers(20);
+  EXPECT_NE(find("abandoned"), nullptr) << "the consumer's node may only be silent";
+  run_with_timers(60);  // net_ticktime
   EXPECT_EQ(find("abandoned"), nullptr);
   EXPECT_NE(find("in use"), nullptr);
   EXPECT_NE(find("never used"), nullptr);
