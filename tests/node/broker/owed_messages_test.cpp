@@ -255,8 +255,8 @@ TEST_F(OwedMessagesTest, ACommitWithAlternatingPrioritiesTakesFewRecords) {
     pass_seconds(2);
     EXPECT_LT(env_.logs.at(uid(queue))->appends - before, 10);
     if (queue == "urgent")  // The priorities 1 and 2 share a level.
-      std::ranges::stable_partition(
-          sent, [](const std::string& body) { return std::stoi(body) % 3 != 0; });
+      std::stable_partition(sent.begin(), sent.end(),
+                            [](const std::string& body) { return std::stoi(body) % 3 != 0; });
     for (const std::string& body : sent)
       ASSERT_EQ(call(client_, 1, amqp::BasicGet{0, queue, true}).body, body);
   }

@@ -139,8 +139,8 @@ class ExitAccounts {
   std::vector<Exit*> exits_of(const Places& places, MessageId id) {
     const History& history = evidence_.history;
     std::vector<Exit*> found;
-    const auto add = [&](std::size_t cause, Exit exit) {
-      found.push_back(&exits_.try_emplace(cause, std::move(exit)).first->second);
+    const auto add = [&](std::size_t cause, const Exit& exit) {
+      found.push_back(&exits_.try_emplace(cause, exit).first->second);
     };
     for (const QueueId queue : places) {
       const Micros entered = entered_at(evidence_, places, queue, id);
