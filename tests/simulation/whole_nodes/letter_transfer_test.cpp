@@ -80,14 +80,14 @@ class LetterTransferTest : public ::testing::Test {
 };
 
 /// Placement and repair call the replica node in the same way.
-TEST_F(LetterTransferTest, ATransferWaitsForTheDeadLettersOnTheirWayToAStream) {
+TEST_F(LetterTransferTest, ATransferNeedsNoWaitForTheDeadLettersOfAStream) {
   dead_ = declare("stream", site_.machine(2), metadata::QueueType::stream);
   let_messages_expire("at-most-once", 1'000, "stream");
   const SourcePublisher publisher(site_.machine(0), 50, /*is_persistent=*/false);
   ASSERT_TRUE(await_letters_under_way());
 
   ASSERT_TRUE(first_replica().transfer(source_, site_.machine(1).id()));
-  EXPECT_TRUE(first_replica().core(source_)->transferee() == raft::kNoNode);
+  EXPECT_TRUE(first_replica().core(source_)->transferee() == site_.machine(1).id());
   site_.run_for(1'000);
   EXPECT_EQ(broker_of(0).queues().leader_of(source_), site_.machine(1).id().value);
   EXPECT_EQ(arrived_letters(), 50U);
