@@ -16,7 +16,8 @@ Result<std::string> decode_by_mark(std::string_view bytes) {
   std::u16string units;
   for (std::size_t at = 2; at + 1 < bytes.size(); at += 2) {
     const auto* unit = reinterpret_cast<const unsigned char*>(&bytes[at]);
-    units += is_big ? boost::endian::load_big_u16(unit) : boost::endian::load_little_u16(unit);
+    units.push_back(is_big ? boost::endian::load_big_u16(unit)
+                           : boost::endian::load_little_u16(unit));
   }
   const auto broken =
       make_error(Errc::invalid_argument, "the text is broken UTF-16; save the file as UTF-8");
