@@ -46,7 +46,7 @@ class MessageMoveWork final : public QueueWork {
     std::size_t at{0};         ///< index into `chosen_`
     std::uint64_t missing{0};
   };
-  /// What a target can take below its length limits.
+  /// The room that a target has below its length limits.
   struct Room {
     std::int64_t messages{INT64_MAX}, bytes{INT64_MAX};
     bool is_used{false};  ///< since it was measured

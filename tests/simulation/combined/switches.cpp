@@ -13,7 +13,7 @@ namespace {
 
 constexpr const char* kOwedIsUncounted = "A deletion does not count what is owed to its queue.";
 constexpr const char* kDebtsEnd = "A queue that ends gives up what it owes.";
-constexpr const char* kNoSuccessor = "What waits for a failed queue misses its successor.";
+constexpr const char* kNoSuccessor = "Waiting messages miss the successor of a failed queue.";
 constexpr const char* kNoReceipts = "A stream stores a transfer again after a failover.";
 constexpr const char* kNoTransfer = "A failover doubles a moved message.";
 
