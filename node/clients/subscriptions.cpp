@@ -56,7 +56,9 @@ Subscriptions::Subscriptions(Caller& caller, bool fails_at_every_level)
       unacked_room_(caller.broker().memory().account(MemoryUse::unacknowledged)),
       prefetch_(caller.broker().options().default_prefetch),
       get_holder_(caller.broker().next_holder()),
-      fails_at_every_level_(fails_at_every_level) {}
+      fails_at_every_level_(fails_at_every_level) {
+  if (ClientSession* connection = caller.connection()) connection->debts.add_holdings(*this);
+}
 
 void Subscriptions::release() {
   long_settlement_.finish();

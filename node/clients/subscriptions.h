@@ -96,7 +96,7 @@ class Subscription : public ConsumerSink {
 
 /// Owner: the object that owns the Caller. Callbacks run synchronously or later, but never after
 /// the Caller has been closed. Invariant: unacked_ is sorted by delivery tag.
-class Subscriptions final {
+class Subscriptions final : private SessionDebts::Holdings {
  public:
   /// Settle::failed counts as a failure in queues of level 4.3, and with `fails_at_every_level` in
   /// all quorum queues.
@@ -278,6 +278,8 @@ class Subscriptions final {
   void take_back(HolderId holder, QueueEndpoint& queue, const Overdue& overdue,
                  TimeoutAnswer answer);
   void forget_timed_out(HolderId holder);
+  void mark_timed_out(Unacked& delivery);
+  void give_up() override;
 
   Caller& caller_;
   std::unique_ptr<bool> is_abandoned_;  // one flag for all consumers; null before the first

@@ -1,4 +1,5 @@
-// The deliveries that a client has held for longer than its consumer timeout.
+// The deliveries that go back while their channel stays open. Their client has held them for longer
+// than its consumer timeout, or has left input that must wait.
 
 #include <algorithm>
 #include <utility>
@@ -87,11 +88,9 @@ void Subscriptions::take_back(HolderId holder, QueueEndpoint& queue, const Overd
   std::vector<Position> positions;
   for (const std::uint64_t tag : overdue.tags) {
     Unacked& u = unacked_[unacked_from(tag)];
-    u.timed_out = true;
-    shared_unacked_ -= std::exchange(u.counted, false) ? 1 : 0;
+    mark_timed_out(u);
     positions.push_back(u.position);
   }
-  timed_out_ += positions.size();
   if (Subscription* const consumer = overdue.consumer; consumer != nullptr) {
     consumer->timed_out_ += static_cast<std::uint32_t>(positions.size());
     const auto listed = consumers_.find(consumer->tag_);
@@ -113,6 +112,27 @@ void Subscriptions::take_back(HolderId holder, QueueEndpoint& queue, const Overd
   queue.settle(holder, positions, Settle::requeue);
 }
 
+void Subscriptions::mark_timed_out(Unacked& delivery) {
+  delivery.timed_out = true;
+  shared_unacked_ -= std::exchange(delivery.counted, false) ? 1 : 0;
+  ++timed_out_;
+}
+
+/// The protocol keeps its consumers and tags, so the remaining input causes no error. A commit
+/// needs its deliveries, and a session with a client id may record their state for its next
+/// connection.
+void Subscriptions::give_up() {
+  const bool has_deliveries = unacked_.size() > settled_inside_ + timed_out_;
+  if (caller_.closed() || kept_count_ != 0 || is_settling() || has_many_consumers() ||
+      (has_deliveries && !caller_.connection()->client_id().empty()))
+    return;
+  for (Unacked& u : unacked_)
+    if (u.queue != nullptr && !u.timed_out) mark_timed_out(u);
+  each_timeout(
+      [](HolderId holder, QueueEndpoint& queue, Subscription*, Millis) { queue.release(holder); });
+  caller_.note_consumers(0);
+}
+
 void Subscriptions::forget_timed_out(HolderId holder) {
   --timed_out_;
   Subscription* consumer = nullptr;
@@ -120,7 +140,7 @@ void Subscriptions::forget_timed_out(HolderId holder) {
     if (one->holder_ == holder) consumer = one.get();
   for (auto& one : retired_)
     if (one->holder_ == holder) consumer = one.get();
-  if (consumer == nullptr || --consumer->timed_out_ != 0) return;
+  if (consumer == nullptr || consumer->timed_out_ == 0 || --consumer->timed_out_ != 0) return;
   resume(*consumer);
   consumer->on_timed_out_settled();
 }

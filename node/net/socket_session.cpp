@@ -552,7 +552,7 @@ void SocketSession::look_for_peer() {
   // A body that waits for memory may be complete in the socket, so only a reset limits its wait.
   pollfd socket{descriptor(), ends_at_close ? short{POLLRDHUP} : short{0}, 0};
   if (::poll(&socket, 1, 0) != 1 || (is_held && session_->peer_gone())) return;
-  ends_at_close && !client()->debts.may_outstay_peer() ? drop(kClosedByClient) : lose_output(kClosedByClient);
+  ends_at_close && !client()->debts.outstay_peer() ? drop(kClosedByClient) : lose_output(kClosedByClient);
 }
 
 void SocketSession::tick() {

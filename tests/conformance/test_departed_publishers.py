@@ -15,25 +15,31 @@ OURS = dict(oracle=False, reason="RabbitMQ has no quotas, and does not notice th
 SENT = [str(number) for number in range(20)]
 
 
-def amqp091(site):
+def amqp091(site, source=None):
     ch = site.env.ch(vhost=site.vhost, heartbeat=1)
+    if source:
+        ch.consume(source)
     return ch.conn, lambda body: ch.publish("", "q", body)
 
 
-def amqp10(site):
+def amqp10(site, source=None):
     client = amqp10_wire.connect(site.env).start(site.vhost, idle_time_out=1000)
+    if source:
+        client.receiver(f"/queues/{source}")
     link = client.sender("/queues/q")
     return client, lambda body: client.transfer(link, amqp10_wire.message(body.encode()), settled=True)
 
 
-def mqtt(site):
-    client = site.client()
+def mqtt(site, source=None):
+    client = site.client(filters={source: 0} if source else None)
     return client, lambda body: client.write(client.publish_packet("t", body.encode()))
 
 
-def stomp(site):
+def stomp(site, source=None):
     client = stomp_wire.Client(transports.connect(site.node, "stomp", "tcp"))
     client.connect(login="guest", passcode="guest", host=site.vhost, **{"heart-beat": "0,1000"})
+    if source:
+        client.call("SUBSCRIBE", {"destination": f"/amq/queue/{source}", "id": "s", "ack": "client"})
     return client, lambda body: client.send("SEND", {"destination": "/amq/queue/q"}, body.encode())
 
 
@@ -76,3 +82,17 @@ def test_messages_behind_an_alarm_outlast_their_publisher(env, connect):
         if connect is not amqp10:  # Its client may use the window that it had before.
             eq(count(ch, "q"), 0)
     all_arrive(site, ch)
+
+
+@case("departed", table=PROTOCOLS, **OURS)
+def test_messages_behind_an_alarm_outlast_a_publisher_that_also_consumes(env, connect):
+    site, ch = tenant(env)
+    ch.declare("jobs", durable=True)
+    client, publish = connect(site, "jobs")
+    ch.publish("", "jobs", "job")
+    until_count(ch, "jobs", 1 if connect is mqtt else 0)
+    with Alarm(env, "disk"):
+        publish_and_leave(client, publish)
+        until_count(env.ch(vhost=site.vhost), "jobs", 1)
+    until_count(ch, "q", len(SENT))
+    eq(bodies(drain(ch, "q")), SENT)

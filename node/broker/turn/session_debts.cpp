@@ -166,6 +166,14 @@ bool SessionDebts::may_outstay_peer() {
   return place != nullptr;
 }
 
+bool SessionDebts::outstay_peer() {
+  if (may_outstay_peer()) return true;
+  if (!is_running() || client_.hold.waits != 0 || client_.is_input_void()) return false;
+  for (Holdings& holdings : holdings_) holdings.give_up();
+  client_.broker().clients().delete_exclusive_queues(client_.id(), [] {});
+  return may_outstay_peer();
+}
+
 std::uint64_t SessionDebts::input_bytes() const {
   if (!has_peer_left_ || !is_running()) return 0;
   std::uint64_t bytes = client_.waiting_input();
@@ -214,7 +222,14 @@ void SessionDebts::when_paid(Done done) {
   state().waiters.push_back(std::move(done));
   if (is_waiting()) return review();
   if (!std::exchange(state_->is_listed, true)) list_debts();
+  begin_wait();
+}
+
+/// A session keeps its deliveries for as long as its patience lasts, because its input may settle
+/// them. It then gives them up instead of that input.
+void SessionDebts::begin_wait() {
   state_->debts.wait(client_.broker().steady_ms(), 0, [this](const Debts::List& given_up) {
+    if (input_bytes() != 0 && !state_->place && outstay_peer()) return begin_wait();
     report("connection", Debts::describe(given_up));
     for (const Done& waiter : std::exchange(state_->waiters, {})) waiter();
   });

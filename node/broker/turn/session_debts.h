@@ -2,6 +2,7 @@
 // The work that a client's session must finish before it ends, and the one wait for that work.
 // Pure. Owner: the Client.
 
+#include <boost/intrusive/list.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -21,6 +22,15 @@ class SessionDebts {
   /// Returns the bytes that a driver has yet to give to the protocol. The result must be at least 1
   /// while the protocol is paused, or while the end of the input has not been read.
   using CountInput = std::function<std::size_t()>;
+
+  /// The consumers and deliveries of one channel, which other clients may need.
+  class Holdings : public boost::intrusive::list_base_hook<
+                       boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+   public:
+    virtual ~Holdings() = default;
+    /// Returns them to their queues if the channel can go on without them. Repeat: harmless.
+    virtual void give_up() = 0;
+  };
 
   explicit SessionDebts(Client& client);
   ~SessionDebts();
@@ -49,9 +59,10 @@ class SessionDebts {
   /// has been handled or given up, which may be at once.
   void end_input(CountInput count, Done done);
   bool has_peer_left() const { return has_peer_left_; }
-  /// Whether the session of a peer that has left may wait for whatever holds up its input. It must
-  /// have nothing that other clients need, and the node must have room for it.
-  bool may_outstay_peer();
+  /// Returns whether the session of a peer that has left may wait for whatever holds up its input.
+  /// For that it gives up everything that other clients need, and the node must have room for it.
+  bool outstay_peer();
+  void add_holdings(Holdings& holdings) { holdings_.push_back(holdings); }
   /// A channel has got its first consumer (1), or has lost its last one (-1).
   void count_consuming_channels(int change);
   /// Whether the peer has left input that a slow request or an alarm has delayed for a second.
@@ -74,6 +85,8 @@ class SessionDebts {
   State& state();
   bool is_running() const;
   Obstacle obstacle() const;
+  bool may_outstay_peer();
+  void begin_wait();
   std::uint64_t input_bytes() const;
   std::uint64_t awaited_ends() const;
   void list_debts();
@@ -83,6 +96,7 @@ class SessionDebts {
 
   Client& client_;
   std::shared_ptr<State> state_;
+  boost::intrusive::list<Holdings, boost::intrusive::constant_time_size<false>> holdings_;
   std::uint32_t waiting_at_tick_{0};  // Client::waiting_input() at the last tick
   std::uint8_t stuck_ticks_{0};       // in a row, at which that input waited for a request
   bool has_peer_left_{false};

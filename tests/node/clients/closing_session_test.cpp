@@ -496,16 +496,38 @@ TEST_F(DepartedClientTest, ADeletionBehindAPromptRequestActs) {
   EXPECT_FALSE(broker_->queue("/", "q"));
 }
 
-TEST_F(DepartedClientTest, InputOfAConsumerBehindASlowRequestIsGivenUp) {
+TEST_F(DepartedClientTest, AConsumerBehindASlowRequestGivesUpItsDeliveriesAndKeepsItsMessages) {
   consume(worker, "q", "c");
-  sync();
+  fill(500);
   declare_without_waiting();
+  ack(worker, 1);
   publish(worker, "results", "done");
   leave();
   tick(9);
+  EXPECT_EQ(consumers(), 1U);
+  tick(111);
+  EXPECT_EQ(consumers(), 0U);
   EXPECT_FALSE(has_ended);
-  tick(1);
+  sync();
   EXPECT_TRUE(has_ended);
+  EXPECT_EQ(ready("results"), 1U);
+  EXPECT_EQ(ready("q"), 500U);
+}
+
+TEST_F(DepartedClientTest, ACommitStoresNothingAfterItsDeliveryWasGivenUp) {
+  call(worker, 1, amqp::TxSelect{});
+  consume(worker, "q", "c");
+  fill(500);
+  declare_without_waiting();
+  publish(worker, "results", "done");
+  ack(worker, 1);
+  worker.send(1, amqp::TxCommit{});
+  leave();
+  tick(20);
+  sync();
+  sync();
+  EXPECT_EQ(ready("results"), 0U);
+  EXPECT_EQ(ready("q"), 500U);
 }
 
 TEST_F(DepartedClientTest, TheMessagesOfAPublisherOutlastASlowRequest) {
@@ -519,13 +541,24 @@ TEST_F(DepartedClientTest, TheMessagesOfAPublisherOutlastASlowRequest) {
   EXPECT_EQ(ready("results"), 1U);
 }
 
-TEST_F(DepartedClientTest, AConsumerDoesNotOutlastAnAlarm) {
+TEST_F(DepartedClientTest, OnlyTheMessagesOfAConsumerOutlastAnAlarm) {
+  call(worker, 1, amqp::QueueDeclare{.queue = "replies", .exclusive = true});
   consume(worker, "q", "c");
   sync();
   broker_->alarms().set("other", "disk", true);
   publish(worker, "results", "done");
   leave();
+  tick(120);
+  sync();
+  EXPECT_EQ(consumers(), 0U);
+  EXPECT_FALSE(broker_->queue("/", "replies"));
+  EXPECT_FALSE(has_ended);
+  broker_->alarms().set("other", "disk", false);
+  broker_->alarms_changed();
+  sync();
+  tick(1);
   EXPECT_TRUE(has_ended);
+  EXPECT_EQ(ready("results"), 1U);
 }
 
 TEST_F(DepartedClientTest, APublisherDoesNotOutlastAnAlarmWhileTheNodeHasNoRoomForIt) {
