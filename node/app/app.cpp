@@ -205,7 +205,7 @@ Result<void> App::open_ports() { return ports_->open(); }
 
 void App::close_ports() { ports_->close(); }
 
-std::size_t App::client_count() const { return sockets_->sessions.size(); }
+std::size_t App::client_count() const { return sockets_->sessions.size() + bridges_->draining(); }
 
 void App::send_clients_away(const char* reason, std::size_t may_stay) {
   ports_->send_away(reason, may_stay);
@@ -213,11 +213,12 @@ void App::send_clients_away(const char* reason, std::size_t may_stay) {
 
 void App::stop_serving() {
   ports_->close();
-  bridges_->close();
+  bridges_->drain();
   ports_->send_away("shutdown");
 }
 
 void App::drop_clients() {
+  bridges_->close();
   std::vector<std::shared_ptr<SocketSession>> all;
   for (auto& [key, session] : sockets_->sessions) all.push_back(session);
   for (auto& session : all) session->drop("shutdown");

@@ -29,8 +29,13 @@ void Bridges::open(const TlsDefaults& tls) {
   federation_.open(tls);
 }
 
-void Bridges::close() {
+void Bridges::drain() {
   if (const auto closing = std::exchange(closing_, {})) closing();
+  federation_.drain();
+  shovels_.drain();
+}
+
+void Bridges::close() {
   federation_.close();
   shovels_.close();
 }

@@ -15,11 +15,16 @@ class Bridges {
   Bridges(const Bridges&) = delete;
   Bridges& operator=(const Bridges&) = delete;
 
-  /// Allows shovels and links to run from now until close(). `tls` has the default options of the
+  /// Allows shovels and links to run from now until drain(). `tls` has the default options of the
   /// amqps URIs of upstreams.
   void open(const TlsDefaults& tls);
+  /// Ends them in order, so that their successors repeat no message.
+  void drain();
+  /// Not 0 until they have ended.
+  std::size_t draining() const { return shovels_.draining() + federation_.draining(); }
+  /// Disconnects those that have not ended since drain().
   void close();
-  /// Sets the function that close() calls once, for another user of sockets().
+  /// Sets the function that drain() calls once, for another user of sockets().
   void on_close(std::function<void()> closing) { closing_ = std::move(closing); }
   /// Checks whether this member leads. Called about 20 times a second in a cluster.
   void look();

@@ -53,6 +53,11 @@ void FederationLinks::open(TlsDefaults tls) {
   want_work();
 }
 
+void FederationLinks::drain() {
+  is_draining_ = true;
+  for (const auto& [name, links] : running_) want_review(name);
+}
+
 void FederationLinks::close() {
   open_ = false;
   running_.clear();
@@ -126,7 +131,9 @@ std::string FederationLinks::obstacle() const {
 }
 
 bool FederationLinks::belongs_here(const FederatedObject& object) const {
-  if (sockets_.broker.catalogue().cluster().site.passive() || host_.in_maintenance()) return false;
+  if (is_draining_ || host_.in_maintenance() ||
+      sockets_.broker.catalogue().cluster().site.passive())
+    return false;
   return object.uid == 0 ? leads_ : sockets_.broker.queues().served().contains(object.uid);
 }
 
@@ -200,6 +207,7 @@ void FederationLinks::review(const FederatedName& name) {
     to_review_.insert(name);
   else if (links->second.empty())
     running_.erase(links);
+  if (is_draining_) sockets_.loop.want_turn();  // A stop waits for the last link.
 }
 
 void FederationLinks::arm_poll() {

@@ -35,6 +35,10 @@ class FederationLinks {
 
   /// Allows links to run from now until close(). `tls` has the default options of amqps URIs.
   void open(TlsDefaults tls);
+  /// Ends all links in order. Their queues stay upstream.
+  void drain();
+  /// The number of objects whose links have not ended since drain().
+  std::size_t draining() const { return is_draining_ ? running_.size() : 0; }
   /// Disconnects all links at once. Their queues stay upstream.
   void close();
   /// Says whether this member should run the links of exchanges.
@@ -82,7 +86,7 @@ class FederationLinks {
   Cursor polled_;
   /// Set while all objects of the plan are being reviewed.
   std::optional<Cursor> review_all_;
-  bool open_{false}, leads_{false};
+  bool open_{false}, is_draining_{false}, leads_{false};
   bool working_{false}, ticking_{false}, polling_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };

@@ -183,16 +183,32 @@ void ShovelRun::look_at_unconfirmed_moves() {
 void ShovelRun::tick() {
   if (!shovel_) return;
   links_.tick(*shovel_);
-  store_place(false);
+  if (!on_drained_) store_place(false);
   look_at_unconfirmed_moves();
   if (finished_ && shared_.loop.running_ms() - finished_at_ > kAskAgain) finished();
 }
 
+void ShovelRun::drain(std::function<void()> done) {
+  on_drained_ = std::move(done);
+  if (!shovel_) return drained();
+  shovel_->drain(shared_.loop.running_ms());
+  links_.flush();
+}
+
+void ShovelRun::drained() {
+  shared_.loop.post([this, alive = std::weak_ptr<char>(alive_)] {
+    if (alive.expired() || !on_drained_) return;
+    shared_.loop.refresh();
+    std::exchange(on_drained_, nullptr)();
+  });
+}
+
 void ShovelRun::restart() {
   if (!shovel_ || finished_) return;
-  shovel_->stop();
-  shovel_->start(shared_.loop.running_ms());
-  links_.flush();
+  drain([this] {
+    shovel_->start(shared_.loop.running_ms());
+    links_.flush();
+  });
 }
 
 void ShovelRun::finished() {

@@ -27,7 +27,9 @@ class ShovelRun final : private shovel::ShovelHost {
   ShovelRun& operator=(const ShovelRun&) = delete;
 
   void tick();
-  /// Disconnects both ends and starts again.
+  /// Ends the shovel in order (Shovel::drain). `done` is called from the loop, and may destroy it.
+  void drain(std::function<void()> done);
+  /// Ends the shovel in order, and starts it again.
   void restart();
   /// Stores the shovel's place in its source stream, if it has one.
   void store_place(bool at_once);
@@ -39,6 +41,7 @@ class ShovelRun final : private shovel::ShovelHost {
   void connect(shovel::End end, const shovel::Uri& uri) override;
   void disconnect(shovel::End end) override { links_.disconnect(end); }
   void finished() override;
+  void drained() override;
   void status_changed() override;
   std::int64_t wall_s() const override { return shared_.loop.wall_ms() / 1000; }
   bool can_commit_moves(const std::string& queue) const override;
@@ -54,6 +57,7 @@ class ShovelRun final : private shovel::ShovelHost {
   SocketShared& shared_;
   const metadata::ParameterDef parameter_;
   const std::function<void()> done_;
+  std::function<void()> on_drained_;
   std::string fault_;  ///< why the parameter cannot be carried out
   EngineLinks links_{shared_, "shovel", "a shovel"};
   PlaceRecord place_{shared_.broker, parameter_};

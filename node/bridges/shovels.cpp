@@ -27,7 +27,7 @@ bool Shovels::may_run() {
   return tenure_.update(lead, now, sockets_.broker.catalogue().members().size() < 2);
 }
 
-void Shovels::close() {
+void Shovels::drain() {
   open_ = false;
   review_static();
   look();
@@ -35,8 +35,7 @@ void Shovels::close() {
 
 bool Shovels::review_static() {
   if (!open_ || !static_enabled_ || sockets_.broker.catalogue().cluster().site.passive()) {
-    for (const auto& run : static_runs_) run->store_place(true);
-    static_runs_.clear();
+    for (auto& run : std::exchange(static_runs_, {})) retire(std::move(run));
     return false;
   }
   if (static_runs_.size() < static_definitions_.size())
@@ -56,6 +55,7 @@ void Shovels::tick() {
   look();
   for (const auto& [key, run] : shovels_) run->tick();
   for (const auto& run : static_runs_) run->tick();
+  for (const auto& [key, run] : draining_) run->tick();
   if (review_static())
     links_.in_slices([this, alive = std::weak_ptr<char>(alive_)] {
       return !alive.expired() && review_static();
@@ -65,9 +65,21 @@ void Shovels::tick() {
 void Shovels::end() {
   if (!shovels_.empty())
     sockets_.broker.log().info(LogArea::general, "{} shovels stop on this node", shovels_.size());
-  for (const auto& [key, run] : shovels_) run->store_place(true);
-  shovels_.clear();
+  for (auto& [key, run] : std::exchange(shovels_, {})) retire(std::move(run));
   to_start_.clear();
+}
+
+/// A standby takes no messages, so its shovels cannot end in order.
+void Shovels::retire(std::unique_ptr<ShovelRun> run, bool is_deleted) {
+  if (sockets_.broker.catalogue().cluster().site.passive()) return run->store_place(true);
+  Key key(run->parameter().vhost, run->parameter().name);
+  const auto at = draining_.emplace(std::move(key), std::move(run));
+  at->second->drain([this, at, is_deleted] {
+    if (!is_deleted) at->second->store_place(true);
+    draining_.erase(at);
+    want_review();
+    sockets_.loop.want_turn();  // A stop may wait for this.
+  });
 }
 
 /// Called during a catalogue change, possibly for thousands of parameters, so the review is
@@ -91,8 +103,10 @@ void Shovels::review() {
     const auto found = wanted.find(at->first);
     const bool stays = found != wanted.end() && found->second == at->second->parameter();
     if (stays) wanted.erase(found);
-    at = stays ? std::next(at) : drop(at);
+    at = stays ? std::next(at) : drop(at, found == wanted.end());
   }
+  // A changed shovel starts when its predecessor has ended.
+  for (const auto& [key, run] : draining_) wanted.erase(key);
   PlaceRecord::delete_unused(sockets_.broker);
   const bool starts = !to_start_.empty();
   to_start_ = std::move(wanted);
@@ -109,8 +123,9 @@ bool Shovels::start_next() {
   return !to_start_.empty();
 }
 
-Shovels::Runs::iterator Shovels::drop(Runs::iterator at) {
+Shovels::Runs::iterator Shovels::drop(Runs::iterator at, bool is_deleted) {
   const Key key = at->first;
+  retire(std::move(at->second), is_deleted);
   const auto next = shovels_.erase(at);
   auto& events = sockets_.broker.events();
   if (!events.on()) return next;

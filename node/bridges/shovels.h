@@ -35,9 +35,14 @@ class Shovels {
   Shovels(const Shovels&) = delete;
   Shovels& operator=(const Shovels&) = delete;
 
-  /// Allows shovels to run from now until close().
+  /// Allows shovels to run from now until drain().
   void open() { open_ = true; }
-  void close();
+  /// Ends all shovels in order.
+  void drain();
+  /// The number of shovels that wait for their last confirms.
+  std::size_t draining() const { return draining_.size(); }
+  /// Disconnects those at once.
+  void close() { draining_.clear(); }
   /// No shovel runs before this is called. Static ones run only while their plugin is enabled.
   void configure(const config::ShovelSettings& settings, bool plugin_enabled);
   /// Checks whether this member should run the shovels. Called about 20 times a second in a
@@ -67,7 +72,8 @@ class Shovels {
   void review();
   bool start_next();
   void finished(const Key& key);
-  Runs::iterator drop(Runs::iterator at);
+  Runs::iterator drop(Runs::iterator at, bool is_deleted);
+  void retire(std::unique_ptr<ShovelRun> run, bool is_deleted = false);
 
   const Links links_;
   SocketShared& sockets_;
@@ -76,6 +82,7 @@ class Shovels {
   std::vector<std::unique_ptr<ShovelRun>> static_runs_;
   bool static_enabled_{false};
   Runs shovels_;
+  std::multimap<Key, std::unique_ptr<ShovelRun>> draining_;
   std::map<Key, metadata::ParameterDef> to_start_;
   bool review_wanted_{false};
   bool open_{false};

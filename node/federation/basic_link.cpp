@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t kRetainedBytesMax = 16 << 20;  // Beyond it, the upstream is not read.
 constexpr Millis kRequeuePause = 1'000;
 constexpr Millis kRetainWhilePaused = 60'000;
-constexpr Millis kDrainTime = 3'000, kCleanUpTime = 6'000;
+constexpr Millis kCleanUpTime = 6'000;
 
 shovel::Uri uri_of_own_vhost(const std::string& vhost) {
   shovel::Uri uri;
@@ -251,7 +251,7 @@ void BasicLink::finish(bool clean_up, Millis now) {
   if (phase_ == Phase::draining || phase_ == Phase::closing) return;
   if (phase_ != Phase::running) return on_both_closed();
   phase_ = Phase::draining;
-  deadline_ = now + kDrainTime;
+  deadline_ = now + kDrainMs;
   drain();
 }
 

@@ -70,6 +70,8 @@ class Engine {
     cleaning,  ///< deletes its queue at the source, on a connection of its own
     finished,  ///< the host has yet to be told
   };
+  /// An orderly end waits this long for the last confirms.
+  static constexpr Millis kDrainMs = 3'000;
   struct Consumer {
     std::string queue, tag, arguments;
     std::uint16_t prefetch{0};

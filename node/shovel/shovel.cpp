@@ -39,12 +39,31 @@ void Shovel::on_end(End end, const std::string& why) {
   why.empty() ? Engine::on_end(end, why) : fail(end, why);
 }
 
+/// Atomic commits repeat nothing, and a destination that blocks publishing will not answer soon.
+void Shovel::drain(Millis now) {
+  if (std::exchange(is_draining_, true)) return;
+  now_ = now;
+  deadline_ = now + kDrainMs;
+  if (phase_ == Phase::closing) return;
+  if (phase_ != Phase::running || batches_ || blocked_) return end_drain();
+  if (definition_.ack_mode != AckMode::no_ack) endpoint(End::source)->stop_consuming();
+  settle();
+}
+
+void Shovel::end_drain() {
+  is_draining_ = false;
+  stop();
+  host_.drained();
+}
+
 void Shovel::on_both_closed() {
+  if (is_draining_) return end_drain();
   phase_ = Phase::idle;
   host_.finished();
 }
 
 void Shovel::fail(End end, const std::string& why) {
+  if (is_draining_) return end_drain();
   const std::string reason = fmt::format("{} {}: {}", end == End::source ? "source" : "destination",
                                          uri_of(end).shown, why);
   const End connecting = is_reached(End::destination) ? End::destination : End::source;
@@ -69,6 +88,7 @@ void Shovel::enter(Status::State state, std::string reason) {
 }
 
 void Shovel::tick() {
+  if (is_draining_) return now_ >= deadline_ ? end_drain() : settle();
   if (phase_ != Phase::running) return;
   return_refused();
   if (phase_ != Phase::running) return;

@@ -31,6 +31,8 @@ class ShovelHost : public EngineHost {
  public:
   /// The shovel has moved all messages that it was meant to move, and is to be deleted.
   virtual void finished() = 0;
+  /// The shovel has ended after Shovel::drain().
+  virtual void drained() {}
   virtual std::int64_t wall_s() const = 0;
   /// Whether atomic commits can move messages from this source queue to the destination.
   virtual bool can_commit_moves(const std::string& /*queue*/) const { return false; }
@@ -66,6 +68,10 @@ struct Status {
 class Shovel final : public Engine {
  public:
   Shovel(ShovelHost& host, Definition definition, std::string cluster);
+
+  /// Takes no further message, and stops when the source knows of all that the destination has
+  /// confirmed. The next start then repeats nothing. It may call ShovelHost::drained() at once.
+  void drain(Millis now);
 
   bool reads(End end) const override;
   const Definition& definition() const { return definition_; }
@@ -140,6 +146,8 @@ class Shovel final : public Engine {
   void read_refused_again();
   void look_for_end();
   void finish();
+  void settle_last();
+  void end_drain();
 
   ShovelHost& host_;
   const Definition definition_;
@@ -155,6 +163,7 @@ class Shovel final : public Engine {
   std::vector<std::uint64_t> surplus_;  ///< deliveries beyond `left_`; at most `prefetch_`
   std::optional<MoveBatches> batches_;  ///< set while atomic commits are used
   std::uint64_t unconfirmed_moves_{0};
+  bool is_draining_{false};               ///< until `deadline_` at most
   std::optional<StreamProgress> stream_;  ///< set if the source is a stream
   Status status_;
 };

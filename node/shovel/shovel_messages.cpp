@@ -52,6 +52,8 @@ void Shovel::on_delivery(const Incoming& message) {
     return fail(End::source, "it delivered a message that was not asked for");
   const Endpoint* to = endpoint(End::destination);
   if (to == nullptr || !to->running()) return;  // both ends are being closed
+  // No later delivery is acknowledged, so this one returns to the source.
+  if (is_draining_ && definition_.ack_mode != AckMode::no_ack) return;
   delivered_at_ = now_;
   if (!stream_ || follows_place(message)) forward(message);
 }
@@ -122,6 +124,7 @@ void Shovel::acknowledge(std::size_t most) {
 /// it, because its link can get less credit.
 void Shovel::settle() {
   if (phase_ != Phase::running) return;
+  if (is_draining_) return settle_last();
   if (batches_) return left_ == 0U ? finish() : commit_next();
   // The shovel stops at a message that is too large only when the earlier ones have arrived.
   // Otherwise each new attempt would send them again.
@@ -136,6 +139,13 @@ void Shovel::settle() {
   if (*left_ <= unsettled_.accepted()) return finish();
   if (source_awaits_acks_ || speaks_amqp10(End::source)) return acknowledge(*left_);
   if (*left_ > prefetch_) acknowledge(*left_ - prefetch_);
+}
+
+/// Confirmed messages behind a refused one can be acknowledged only after that one is requeued.
+void Shovel::settle_last() {
+  if (unsettled_.sent() == 0 && !stream_) requeue_refused();
+  if (unsettled_.has_overtaken()) acknowledge_each();
+  unsettled_.sent() == 0 ? finish() : acknowledge(std::numeric_limits<std::size_t>::max());
 }
 
 /// A commit frees the prefetch window, so the final messages wait for each other as in settle(),
@@ -256,9 +266,9 @@ void Shovel::look_for_end() {
 }
 
 void Shovel::finish() {
-  if (definition_.ack_mode == AckMode::no_ack) {
-    Client& source = client(End::source);  // Only queue-length ends this mode.
-    if (source.calling()) return;          // the next tick retries
+  if (definition_.ack_mode == AckMode::no_ack && !speaks_amqp10(End::source)) {
+    Client& source = client(End::source);
+    if (source.calling()) return;  // the next tick retries
     phase_ = Phase::closing;
     // Deliveries in flight have already left the queue, so they are forwarded too.
     return source.call<amqp::BasicCancelOk>(amqp::BasicCancel{kConsumerTag, false},

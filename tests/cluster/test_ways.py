@@ -102,6 +102,66 @@ def test_a_shovel_skips_no_message_of_a_stream_that_its_destination_refuses(bed)
     eq(sorted(take(bed, "abc")), ["a", "bbb", "c"])
 
 
+OVER_TCP = "amqp://127.0.0.1"
+BACKLOG = 20_000
+SHOVEL = {"src-uri": OVER_TCP, "src-queue": "from", "dest-uri": "amqp://", "dest-queue": "to"}
+
+
+def define_shovel(bed, **changes):
+    bed.ctl("n1", "set_parameter", "shovel", "copy", json.dumps({**SHOVEL, **changes}))
+
+
+def interrupt_backlog(bed, source, begin, interrupt):
+    """`begin` starts a shovel or a link that carries the messages of `source` to the queue `to`."""
+    channel = queue_at(bed, "n1", "to")
+    queue_at(bed, "n1", source)
+    load(bed, "n1", f"'{source}'", BACKLOG, size=20)
+    begin()
+    while depth(channel, "to") == 0:
+        time.sleep(0.005)
+    interrupt()
+    until(lambda: counts(bed, "n1")[source] == 0, "the backlog has moved", last=lambda: counts(bed, "n1"))
+    eq(counts(bed, "n1")["to"], BACKLOG)
+
+
+@case(1, weight=6, **OURS, table={"restarted": lambda bed: bed.ctl("n1", "restart_shovel", "copy"),
+                                  "changed": lambda bed: define_shovel(bed, **{"reconnect-delay": 2})})
+def test_a_shovel_between_brokers_doubles_nothing_when_it_is(bed, interrupt):
+    interrupt_backlog(bed, "from", lambda: define_shovel(bed), lambda: interrupt(bed))
+
+
+@case(1, weight=6, **OURS)
+def test_a_shovel_with_confirms_doubles_nothing_when_its_node_stops(bed):
+    """A shovel from a stream cannot use atomic commits."""
+    channel = queue_at(bed, "n1", "work")
+    append(bed, [])
+    unconfirmed = bed.channel("n1")
+    for number in range(BACKLOG // 4):
+        send(unconfirmed, "events", str(number))
+    unconfirmed.close()
+    shovel_from_stream(bed, "amqp://")
+    while depth(channel, "work") == 0:
+        time.sleep(0.001)
+    restart(bed, "n1")
+    append(bed, ["last"])
+    got = []
+    until(lambda: got.extend(bed.drain("n1", "work")) or "last" in got, "the stream is copied")
+    eq(len(got), BACKLOG // 4 + 1)
+
+
+@case(1, weight=6, **OURS)
+def test_a_federation_link_doubles_nothing_when_its_node_stops(bed):
+    channel = bed.channel("n1")
+    channel.exchange_declare("down", "fanout", durable=True)
+    channel.queue_declare("to", durable=True)
+    channel.queue_bind("to", "down")
+    bed.ctl("n1", "set_cluster_name", "c")
+    bed.ctl("n1", "set_parameter", "federation-upstream", "u", json.dumps({"uri": "amqp://", "exchange": "up"}))
+    interrupt_backlog(bed, "federation: up -> c:down",
+                      lambda: bed.ctl("n1", "set_policy", "p", "^down$", '{"federation-upstream": "u"}'),
+                      lambda: restart(bed, "n1"))
+
+
 def auto_delete_queue(bed, host, arguments=None):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("orders", durable=True, auto_delete=True)

@@ -35,6 +35,7 @@ class Bench : public ShovelHost {
   void connect(End end, const Uri& uri) override { wanted.emplace_back(end, uri.host); }
   void disconnect(End end) override { left.push_back(end); }
   void finished() override { is_finished = true; }
+  void drained() override { is_drained = true; }
   void status_changed() override { ++changes; }
   std::int64_t wall_s() const override { return 1'700'000'000; }
 
@@ -85,8 +86,35 @@ class Bench : public ShovelHost {
   std::set<std::string> refuses;
   std::vector<End> left;
   int changes{0};
-  bool is_finished{false};
+  bool is_finished{false}, is_drained{false};
 };
+
+TEST(Shovel, drains_by_acknowledging_the_last_confirms_and_forwarding_nothing_new) {
+  Bench bench;
+  bench.start();
+  bench.deliver(1, 3);
+  bench.shovel->drain(bench.now);
+  bench.deliver(4, 5);
+  bench.say(FakeServer::confirm(2, true));
+  EXPECT_FALSE(bench.is_drained);
+  bench.say(FakeServer::confirm(3));
+  EXPECT_EQ(bench.destination.published.size(), 3U);
+  EXPECT_THAT(bench.source.acks, ElementsAre("2+", "3+"));
+  EXPECT_TRUE(bench.is_drained);
+  EXPECT_FALSE(bench.is_finished);
+}
+
+TEST(Shovel, ends_its_drain_without_acknowledging_if_the_destination_is_silent) {
+  Bench bench;
+  bench.start();
+  bench.deliver(1, 3);
+  bench.shovel->drain(bench.now);
+  bench.pass(2'999);
+  EXPECT_FALSE(bench.is_drained);
+  bench.pass(1);
+  EXPECT_TRUE(bench.is_drained);
+  EXPECT_THAT(bench.source.acks, IsEmpty());
+}
 
 TEST(Shovel, acknowledges_what_is_confirmed_and_no_more) {
   Bench bench;
