@@ -78,7 +78,8 @@ void Socket::look_for_peer() {
   const bool awaits_request =
       session_->paused() &&
       app_->broker().clients().rooms().requests().has_request_of(session_->client().id());
-  if (is_held ? !session_->peer_gone() : awaits_request) drop(kSocketClosedByClient);
+  if (is_held ? session_->peer_gone() : !awaits_request) return;
+  session_->client().debts.outstay_peer() ? end_after_debts() : drop(kSocketClosedByClient);
 }
 
 bool Socket::has_hung_up_in_stall() const {
@@ -160,7 +161,7 @@ void Socket::close_at_node() {
       });
   };
   if (!session_) return remove();
-  session_->client().debts.set_awaits_deletion(false);
+  session_->client().debts.abandon_deletions();
   session_->client().debts.when_paid(remove);
 }
 

@@ -1,9 +1,11 @@
 // Runs the shipped shovels over sessions of their own node, in the place of node/bridges.
+#include <algorithm>
 #include <array>
 #include <boost/json/serialize.hpp>
 #include <utility>
 
 #include "base/json_text.h"
+#include "node/bridges/place_record.h"
 #include "node/clients/transaction_commit.h"
 #include "node/protocols/amqp091/session.h"
 #include "node/shovel/shovel.h"
@@ -54,8 +56,12 @@ struct ShovelSession final : broker::SessionDriver {
 /// As server::ShovelRun.
 class SimulatedShovel final : private shovel::ShovelHost {
  public:
-  SimulatedShovel(whole_nodes::App& app, shovel::Definition definition, std::function<void()> wake)
-      : app_(app), wake_(std::move(wake)), shovel_(*this, std::move(definition), "simulation") {
+  SimulatedShovel(whole_nodes::App& app, const metadata::ParameterDef& parameter,
+                  shovel::Definition definition, std::function<void()> wake)
+      : app_(app),
+        wake_(std::move(wake)),
+        place_(app.broker(), parameter),
+        shovel_(*this, std::move(definition), "simulation") {
     shovel_.start(app_.steady_ms());
   }
   ~SimulatedShovel() override { shovel_.stop(); }
@@ -64,6 +70,12 @@ class SimulatedShovel final : private shovel::ShovelHost {
     for (const auto& end : ends_)
       if (end) end->session->tick();
     shovel_.on_tick(app_.steady_ms());
+    store_place(false);
+    look_at_unconfirmed_moves();
+  }
+
+  void store_place(bool at_once) {
+    if (const auto reached = shovel_.stream_place()) place_.store(*reached, at_once);
   }
 
   void carry_bytes() {
@@ -75,6 +87,22 @@ class SimulatedShovel final : private shovel::ShovelHost {
  private:
   std::unique_ptr<ShovelSession>& link_of(shovel::End end) {
     return ends_.at(static_cast<std::size_t>(end));
+  }
+
+  const metadata::QueueDef* find_queue(const std::string& name) const {
+    return app_.broker().catalogue().find_queue("/", name);
+  }
+
+  void look_at_unconfirmed_moves() {
+    if (!shovel_.has_unconfirmed_moves() || *looks_at_source_) return;
+    const auto source = app_.broker().endpoint("/", shovel_.source_queue());
+    if (!source) return;
+    *looks_at_source_ = true;
+    source->ask_stats([this, alive = std::weak_ptr(looks_at_source_)](const auto& stats) {
+      if (alive.expired()) return;
+      *looks_at_source_ = false;
+      if (stats.error == broker::QueueError::none) shovel_.note_unacknowledged(stats.value.unacked);
+    });
   }
 
   void carry_bytes(shovel::End end, ShovelSession& link) {
@@ -113,7 +141,7 @@ class SimulatedShovel final : private shovel::ShovelHost {
 
   bool can_commit_moves(const std::string& queue) const override {
     const auto takes_part = [this](const std::string& name) {
-      const auto* def = app_.broker().catalogue().find_queue("/", name);
+      const auto* def = find_queue(name);
       return def != nullptr && broker::AtomicCommit::takes_part(*def);
     };
     return takes_part(queue) && takes_part(shovel_.definition().destination.queue.value_or(""));
@@ -130,12 +158,21 @@ class SimulatedShovel final : private shovel::ShovelHost {
                    [to = outcome_](auto outcome) { *to = outcome_for_shovel(outcome); });
   }
   shovel::MoveOutcome move_outcome() const override { return *outcome_; }
+  std::optional<bool> is_stream(const std::string& queue) const override {
+    const auto* def = find_queue(queue);
+    return def != nullptr ? std::optional(def->type == metadata::QueueType::stream) : std::nullopt;
+  }
+  std::optional<shovel::StreamPlace> stored_place(const std::string& queue) override {
+    return place_.load(queue);
+  }
 
   whole_nodes::App& app_;
   const std::function<void()> wake_;
   std::array<std::unique_ptr<ShovelSession>, 2> ends_;
   std::vector<std::unique_ptr<ShovelSession>> closed_;
   std::shared_ptr<shovel::MoveOutcome> outcome_;
+  const std::shared_ptr<bool> looks_at_source_{std::make_shared<bool>()};
+  server::PlaceRecord place_;
   shovel::Shovel shovel_;
 };
 
@@ -165,14 +202,20 @@ class ShovelService final : public whole_nodes::AppService {
 
   void review() {
     const metadata::Catalogue& catalogue = app_.broker().catalogue();
-    if (!tenure_.update(lead(), app_.steady_ms(), catalogue.members().size() < 2))
+    if (!tenure_.update(lead(), app_.steady_ms(), catalogue.members().size() < 2)) {
+      for (const auto& [name, run] : runs_) run->store_place(true);
       return runs_.clear();
-    for (const metadata::ParameterDef& parameter : catalogue.parameters()) {
+    }
+    const auto parameters = catalogue.parameters();
+    std::erase_if(runs_, [&parameters](const auto& run) {
+      return std::ranges::count(parameters, run.first, &metadata::ParameterDef::name) == 0;
+    });
+    for (const metadata::ParameterDef& parameter : parameters) {
       if (parameter.component != shovel::kComponent || runs_.contains(parameter.name)) continue;
       auto definition = shovel::read_definition("/", parameter.name, parsed_json(parameter.value));
       if (!definition) throw Violation{"simulator", definition.error().text};
-      runs_[parameter.name] =
-          std::make_unique<SimulatedShovel>(app_, std::move(*definition), [this] { wake(); });
+      runs_[parameter.name] = std::make_unique<SimulatedShovel>(
+          app_, parameter, std::move(*definition), [this] { wake(); });
     }
   }
 
