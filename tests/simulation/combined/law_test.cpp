@@ -116,6 +116,37 @@ TEST_F(LawTest, AnAutoDeleteQueueOutlastsTheCancellationThatAnOutageBrings) {
   EXPECT_EQ(broken(), "ending-has-a-reason");
 }
 
+TEST_F(LawTest, OnlyTheDeclarationThatCreatesAQuorumQueuePostponesItsExpiry) {
+  queue().lifetime = Queue::Lifetime::expiring;
+  queue().limit = Queue::Limit::time_to_live;
+  queue().dead_letter_queue = 1;
+  request(Request::Kind::declare, 10, 10);
+  request(Request::Kind::declare, 16, 16);
+  publish(17);
+  EXPECT_EQ(broken(), "");
+  history.endings = {{0, 15 * kSecond}};
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  history.endings.clear();
+  queue().type = Queue::Type::classic;
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+}
+
+TEST_F(LawTest, TheInputOfADepartedPublisherOutlastsAnAlarmWhileItsNodeHasRoom) {
+  set_fault(Fault::Kind::alarm, {0}, 4, 20);
+  history.connections[2].node = 0;
+  for (const int connection : {2, 0}) {
+    Message& message = publish(5);
+    message.wants_confirm = false;
+    message.publishes[0].connection = static_cast<ConnectionId>(connection);
+    close(message.publishes[0].connection, 6);
+  }
+  deliver(0, 21);
+  history.most_departed_publishers = 2;
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  history.most_departed_publishers = 1;
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(LawTest, ABackupOfAFlowHasAMessageInOneOfItsQueues) {
   queue().shovelled_to = 1;
   publish(5);

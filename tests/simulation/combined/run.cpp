@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "base/bound.h"
 #include "node/protocols/mqtt/mqtt.h"
 #include "node/protocols/stream/access/entry_conversion.h"
 #include "node/wire/amqp10/message/conversion.h"
@@ -250,6 +251,9 @@ Outcome run_plan(World& world, const Plan& plan) {
   outcome.history.began_with_one_node = plan.layout.nodes == 1;
   outcome.history.is_operated = plan.is_operated;
   const SmallBounds bounds(plan.bounds_seed);
+  // A bound has the same value wherever its name is used.
+  outcome.history.most_departed_publishers =
+      Bound<std::size_t>("sessions that outstay their peers", 512, 1);
   try {
     outcome.verdict = Run(world, plan, outcome.history).play();
   } catch (const Violation& violation) {

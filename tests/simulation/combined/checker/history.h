@@ -355,6 +355,8 @@ struct History {
   bool has_quorum_priorities{false};     ///< by the compatibility level
   bool began_with_one_node{false};
   bool is_operated{false};  ///< See Plan::is_operated.
+  /// A node keeps the waiting input of this many publishers that have left.
+  std::size_t most_departed_publishers{SIZE_MAX};
 };
 
 }  // namespace warren::simulation::combined

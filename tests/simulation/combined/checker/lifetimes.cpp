@@ -48,14 +48,29 @@ bool cuts_only_copy_off(const Evidence& evidence, const Fault& fault, QueueId qu
          evidence.hits_only_copy(fault, queue, fault.span);
 }
 
+/// Whether the declaration is the only one that can have made the queue since its last end.
+bool creates_queue(const Evidence& evidence, const Request& request) {
+  Micros ended_at = 0;
+  for (const Ending& ending : evidence.history.endings)
+    if (ending.queue == request.queue && ending.at < request.sent_at) ended_at = ending.at;
+  return std::ranges::none_of(evidence.history.requests, [&](const Request& other) {
+    if (other.queue != request.queue || other.sent_at >= request.sent_at) return false;
+    const auto effect = evidence.effect_of(other);
+    return effect && effect->end >= ended_at;
+  });
+}
+
 /// A message that expires before its queue becomes a dead letter, however late the node notices it.
 Reason lost_with_expiry(const Evidence& evidence, QueueId queue, const Message& message) {
   const Span arrival = evidence.arrival_of(message);
   const Micros expired_at = arrival.end + kTimeToLive;
+  // A declaration does not renew a quorum queue.
+  const bool is_renewed = evidence.history.queues[queue].type != Queue::Type::quorum;
   const auto keeps_queue = [&](const Request& request) {
     return request.queue == queue && request.succeeded_at <= arrival.begin &&
            expired_at + kClientLatency < request.sent_at + kQueueExpiry &&
-           evidence.is_calm({request.sent_at, request.succeeded_at});
+           evidence.is_calm({request.sent_at, request.succeeded_at}) &&
+           (is_renewed || creates_queue(evidence, request));
   };
   if (std::ranges::none_of(evidence.history.requests, keeps_queue)) return "queue expired";
   if (evidence.history.is_operated) return nullptr;

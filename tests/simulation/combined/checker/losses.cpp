@@ -18,6 +18,21 @@ bool fills_waiting_room(const Evidence& evidence, const Fault& fault, const Mess
   });
 }
 
+/// Whether enough other publishers have left the node in the fault to use up its room for them.
+bool lacks_room_to_stay(const Evidence& evidence, const Fault& fault, ConnectionId id) {
+  const History& history = evidence.history;
+  const Connection& own = history.connections[id];
+  const Span crowded{fault.span.begin, evidence.in_flight(own.open.end).end};
+  std::set<ConnectionId> others;
+  for (const Message& message : history.messages)
+    for (const Publish& publish : message.publishes)
+      if (const Connection& other = history.connections[publish.connection];
+          publish.connection != id && other.node == own.node &&
+          crowded.overlaps({other.open.end, other.open.end + kTransit}))
+        others.insert(publish.connection);
+  return others.size() >= history.most_departed_publishers;
+}
+
 Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
   if (message.wants_confirm) return message.confirmed_at() == kNever ? "unconfirmed" : nullptr;
   const Connection& connection = evidence.history.connections[message.publishes[0].connection];
@@ -32,9 +47,13 @@ Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
         fault->span.begin <= read_at)
       resumed_at = std::max(resumed_at, fault->span.end);
   for (const Fault* fault : faults) {
-    if (fault->kind == Fault::Kind::alarm && connection.open.end <= fault->span.end + kTransit &&
-        resumed_at >= fault->span.begin)
+    if (evidence.history.is_operated) {
+      if (lacks_room_to_stay(evidence, *fault, message.publishes[0].connection))
+        return "without a confirm, and too many blocked publishers left";
+    } else if (fault->kind == Fault::Kind::alarm && resumed_at >= fault->span.begin &&
+               connection.open.end <= fault->span.end + kTransit) {
       return "without a confirm, and its blocked publisher left";
+    }
     if (fills_waiting_room(evidence, *fault, message) &&
         connection.open.end <= fault->span.end + kRecovery)
       return "without a confirm, and its blocked publisher left";
