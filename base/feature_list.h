@@ -10,11 +10,13 @@
 #include "base/release.h"
 
 // The list is sorted by name. A flag stays here for one release, and is then retired.
-#define WARREN_FEATURES(FLAG)                                                                 \
-  FLAG(lasting_transfers, stable,                                                             \
-       "a deleted queue still sends what it owes, and a stream stores each dead letter once") \
-  FLAG(logouts, stable, "a login cookie ends on all nodes when its user logs out")            \
-  FLAG(vhost_ids, stable,                                                                     \
+#define WARREN_FEATURES(FLAG)                                                                  \
+  FLAG(fair_delivery_limit, stable,                                                            \
+       "only its own failures bring a message to the delivery limit, also in a classic queue") \
+  FLAG(lasting_transfers, stable,                                                              \
+       "a deleted queue still sends what it owes, and a stream stores each dead letter once")  \
+  FLAG(logouts, stable, "a login cookie ends on all nodes when its user logs out")             \
+  FLAG(vhost_ids, stable,                                                                      \
        "a new virtual host has an id, which keeps its events from a later one of the same name")
 
 namespace warren {

@@ -290,6 +290,10 @@ std::vector<std::uint64_t> Broker::member_ids() const {
 
 bool Broker::has_lasting_transfers() const { return catalogue_.has_flag(Feature::lasting_transfers); }
 
+bool Broker::has_fair_delivery_limit() const { return catalogue_.has_flag(Feature::fair_delivery_limit); }
+
+void Broker::note_given_up(const metadata::QueueDef& def) { totals.queue_events.note_given_up(def, wall_ms()); }
+
 bool Broker::keeps_held_letters(metadata::QueueUid uid) const { return alarms_.holds().held_letters(uid) != 0; }
 
 void Broker::tick() {

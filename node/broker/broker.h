@@ -297,6 +297,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   bool holds_queues() const override { return alarms_.has_holds(); }
   bool has_other_members() const override { return catalogue_.members().size() > 1; }
   bool has_lasting_transfers() const override;
+  bool has_fair_delivery_limit() const override;
+  void note_given_up(const metadata::QueueDef& def) override;
   bool keeps_held_letters(metadata::QueueUid uid) const override;
   void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) override;
   void size_changed(metadata::QueueUid uid) override;

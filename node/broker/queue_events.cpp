@@ -27,6 +27,11 @@ void QueueEvents::note_takeover(const Failover& failover) {
   add_queue_event(*waiting_, {failover.wall_ms, line.subject()});
 }
 
+void QueueEvents::note_given_up(const metadata::QueueDef& queue, Millis wall_ms) {
+  if (given_up_.size() == kWaitingMax && !given_up_.contains(queue.uid)) return;
+  ++given_up_.try_emplace(queue.uid, GivenUp{queue.vhost, queue.name, wall_ms}).first->second.count;
+}
+
 QueueEvents::Done QueueEvents::watch_copies(const metadata::Catalogue& catalogue,
                                             std::span<const metadata::Command> commands,
                                             Millis wall_ms, Done done) {
@@ -54,6 +59,13 @@ QueueEvents::Done QueueEvents::watch_copies(const metadata::Catalogue& catalogue
 }
 
 std::optional<QueueEvents::Event> QueueEvents::take() {
+  if (waiting_->empty() && !given_up_.empty()) {
+    const GivenUp lost = std::move(given_up_.extract(given_up_.begin()).mapped());
+    AuditLine line("messages_given_up");
+    line.add("vhost", lost.vhost).add("name", lost.queue);
+    line.add_number("count", lost.count);
+    return Event{lost.wall_ms, line.subject()};
+  }
   if (waiting_->empty()) return std::nullopt;
   Event event = std::move(waiting_->front());
   waiting_->pop_front();

@@ -1,9 +1,11 @@
 #pragma once
-// The changes of leaders and copies that this node has made, until the timeline takes them. Pure.
+// The changes of leaders and copies that this node has made, and the messages that its queues have
+// given up, until the timeline takes them. Pure.
 
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -29,6 +31,8 @@ class QueueEvents {
   using Done = std::function<void(Result<void>)>;
 
   void note_takeover(const Failover& failover);
+  /// The messages that a queue gives up before the next take() share one event.
+  void note_given_up(const metadata::QueueDef& queue, Millis wall_ms);
   /// Returns the callback for applying these commands. If they succeed and add or remove a copy of
   /// one queue, it notes that change before it calls `done`.
   Done watch_copies(const metadata::Catalogue& catalogue,
@@ -37,6 +41,13 @@ class QueueEvents {
   std::optional<Event> take();
 
  private:
+  struct GivenUp {
+    std::string vhost, queue;
+    Millis wall_ms{0};
+    std::int64_t count{0};
+  };
+
+  std::map<metadata::QueueUid, GivenUp> given_up_;
   /// The answer to a command may outlive the broker.
   std::shared_ptr<std::deque<Event>> waiting_{std::make_shared<std::deque<Event>>()};
 };

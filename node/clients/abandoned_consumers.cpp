@@ -17,6 +17,7 @@ void AbandonedConsumers::Departure::leave_queue(const Subscription& consumer,
                                                 TurnBudget& budget) const {
   const metadata::QueueUid uid = consumer.queue().def().uid;
   const bool may_end = consumer.queue().def().auto_delete;
+  if (is_excused && !consumer.of_stream()) consumer.queue().note_interruption(consumer.holder());
   consumer.queue().release(consumer.holder());
   budget.pay(kConsumerReleaseCost);
   if (may_end && !is_connection_alive.expired()) connection->debts.await_end_of_queue(channel, uid);
@@ -24,7 +25,8 @@ void AbandonedConsumers::Departure::leave_queue(const Subscription& consumer,
 
 AbandonedConsumers::Departure AbandonedConsumers::departure_from(Subscriptions& channel) {
   ClientSession* const connection = channel.caller_.connection();
-  return {connection, connection->lifetime(), channel.caller_.number()};
+  return {connection, connection->lifetime(), channel.caller_.number(),
+          is_end_excused(channel.caller_)};
 }
 
 void AbandonedConsumers::release(Subscriptions& channel) {

@@ -26,6 +26,7 @@ class AbandonedConsumers {
     ClientSession* connection;
     std::weak_ptr<char> is_connection_alive;
     std::uint16_t channel;
+    bool is_excused;  ///< see is_end_excused()
   };
   static Departure departure_from(Subscriptions& channel);
   bool release_some(TurnBudget& budget);

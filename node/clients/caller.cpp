@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/error_cause.h"
+#include "base/feature_list.h"
 #include "node/broker/attribution.h"
 #include "node/broker/memory/object_costs.h"
 #include "node/broker/publish_holds.h"
@@ -95,8 +96,11 @@ bool Caller::may_retry(const Error& error, const Attempt& attempt) const {
   // A call that needs more answers than the login can cache would be retried forever.
   if (access::is_pending(error))
     return who_.remote && attempt.answers < static_cast<int>(access::RemoteLogin::kAnswersMax);
-  return (error.code == Errc::not_found && may_catch_up(attempt)) ||
-         outage_wait.admits(error, attempt);
+  if ((error.code == Errc::not_found && may_catch_up(attempt)) ||
+      outage_wait.admits(error, attempt))
+    return true;
+  if (is_outage(error) && !attempt.is_optional) is_interrupted = true;
+  return false;
 }
 
 void Caller::retry(const Error& error, Attempt attempt, Retry again) const {
@@ -121,6 +125,18 @@ Error final_error(const Caller& caller, const Error& error, const Attempt& attem
   if (error.code != Errc::not_found) return make_error(Errc::unavailable, error.text, error.cause);
   return make_error(Errc::unavailable,
                     "no_majority: this node cannot ask the cluster, and knows " + error.text);
+}
+
+bool has_fair_delivery_limit(const Caller& caller) {
+  return caller.broker().catalogue().has_flag(Feature::fair_delivery_limit);
+}
+
+bool is_end_excused(const Caller& caller) {
+  const ClientSession* const client = caller.connection();
+  const bool is_excused =
+      caller.is_interrupted ||
+      (client != nullptr && (client->is_interrupted() || client->is_forwarder()));
+  return is_excused && has_fair_delivery_limit(caller);
 }
 
 Error abandoned_error() {

@@ -113,6 +113,8 @@ class Caller {
   std::string where(std::string_view kind, std::string_view name) const;
 
   OutageWait outage_wait{*this};
+  /// The broker has failed a request for a reason of its own, which ends this caller.
+  mutable bool is_interrupted{false};
 
  private:
   bool is_held(const Error& error) const { return held_by_ != 0 && error.code == Errc::exhausted; }
@@ -141,6 +143,10 @@ class Caller {
 /// application that a name is missing, because the cluster may know it. A refusal by a failing
 /// login backend is reported as an outage too.
 Error final_error(const Caller& caller, const Error& error, const Attempt& attempt);
+/// Whether the feature flag fair_delivery_limit is enabled.
+bool has_fair_delivery_limit(const Caller& caller);
+/// Whether the end of the caller must not count against the messages that it holds.
+bool is_end_excused(const Caller& caller);
 /// The error of a request that is not sent anew: cancelled.
 Error abandoned_error();
 /// Calls `again` when the hold of the queue may have ended. Requires: the caller has a connection.

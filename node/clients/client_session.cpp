@@ -28,6 +28,15 @@ void check_vhost_access(const Client& client, const std::weak_ptr<char>& alive,
   done(make_error(Errc::unavailable, allowed.error().text, allowed.error().cause));
 }
 
+/// The forwarders of other brokers are known by the names that Warren and RabbitMQ give them.
+bool is_forwarding_client(const Client& client) {
+  if (client.peer().known) return true;
+  std::string name = client.user_provided_name();
+  if (const FieldTable details = client.details(); name.empty() && details.find("container_id"))
+    name = details.find("container_id")->as_string().value_or("");
+  return name.starts_with("Shovel ") || name.starts_with("Federation link ");
+}
+
 }  // namespace
 
 ClientSession::ClientSession(Broker& broker, SessionDriver& driver, PeerInfo peer,
@@ -126,6 +135,7 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
         [this, cost](const Done& answer) { answer(check_object_room(*this, "connection", cost)); });
   count_objects(*this, cost);
   vhost_name_ = vhost;
+  is_forwarder_ = is_forwarding_client(*this);
   entered_ = runtime->shared_from_this();
   ++runtime->connections;
   broker().clients().quotas().users().add_connection(id(), user());

@@ -53,6 +53,12 @@ class ClientSession : public Client, public Protocol {
   bool has_given_up() const {
     return has_given_up_ || debts.is_input_late() || driver_.has_hung_up_in_stall();
   }
+  /// Notes that the broker ends this connection for a reason of its own.
+  void note_interruption() { is_interrupted_ = true; }
+  bool is_interrupted() const { return is_interrupted_; }
+  /// Whether the client is a shovel, a federation link or a migration. It returns messages because
+  /// of their destination, and not because they have failed.
+  bool is_forwarder() const { return is_forwarder_; }
   /// Expires when the destruction of the session has begun.
   std::weak_ptr<char> lifetime() const { return alive_; }
   /// To be called when input goes on that an outage has kept waiting.
@@ -147,6 +153,8 @@ class ClientSession : public Client, public Protocol {
   bool starving_{false};
   bool has_consumed_{false};
   bool has_given_up_{false};
+  bool is_interrupted_{false};
+  bool is_forwarder_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

@@ -63,7 +63,10 @@ Subscriptions::Subscriptions(Caller& caller, bool fails_at_every_level)
 void Subscriptions::release() {
   long_settlement_.finish();
   AbandonedConsumers::release(*this);
-  for (auto& [uid, got] : got_from_) got.queue->release(get_holder_);
+  for (auto& [uid, got] : got_from_) {
+    if (is_end_excused(caller_)) got.queue->note_interruption(get_holder_);
+    got.queue->release(get_holder_);
+  }
   unacked_.clear();
   waiting_get_ = nullptr;
   timed_out_ = settled_inside_ = kept_count_ = 0;

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "node/clients/departed_deliveries.h"
 #include "node/clients/subscriptions.h"
 #include "node/queues/stream/stream_start.h"
 
@@ -19,6 +20,12 @@ bool tells_failures(const metadata::QueueDef& def, bool fails_at_every_level) {
 }
 
 Settle without_failure(Settle how) { return is_rejection(how) ? Settle::reject : Settle::requeue; }
+
+bool is_recalled(const Caller& caller, const QueueEndpoint& queue, Settle how) {
+  return (how == Settle::requeue || how == Settle::failed) && caller.connection() != nullptr &&
+         caller.connection()->is_forwarder() && !is_stream(queue.def()) &&
+         has_fair_delivery_limit(caller);
+}
 
 void settle_in(QueueEndpoint& queue, HolderId holder, std::span<const Position> positions,
                Settle how, std::string_view headers, bool fails_at_every_level) {
@@ -82,7 +89,13 @@ void Subscriptions::settle_of(HolderId holder, std::size_t from, std::size_t end
 
 void Subscriptions::requeue_of(HolderId holder) {
   long_settlement_.finish();  // The client may have acknowledged some of them.
-  settle_of(holder, 0, unacked_.size(), Settle::requeue);
+  const auto is_its = [holder](const Unacked& u) {
+    return u.holder == holder && u.queue != nullptr;
+  };
+  const auto first = std::ranges::find_if(unacked_, is_its);
+  if (first == unacked_.end()) return;
+  const auto count = static_cast<std::size_t>(std::count_if(first, unacked_.end(), is_its));
+  settle_of(holder, 0, unacked_.size(), return_of_departed(caller_, first->queue->def(), count));
   trim_unacked();
 }
 
@@ -181,7 +194,9 @@ void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, s
     if (queue != nullptr && how != Settle::ack)
       caller_.broker().queue_deleter().rejections().note(queue->def().uid);
     if (queue != nullptr)
-      settle_in(*queue, holder, {run.data(), run.size()}, how, headers, fails_at_every_level_);
+      settle_in(*queue, holder, {run.data(), run.size()},
+                is_recalled(caller_, *queue, how) ? Settle::recalled : how, headers,
+                fails_at_every_level_);
     run.clear();
   };
   for (std::size_t i = from; i < to; ++i) {

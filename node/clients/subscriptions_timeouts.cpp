@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/broker/oversight/auto_delete.h"
+#include "node/clients/departed_deliveries.h"
 #include "node/clients/subscriptions.h"
 
 namespace warren::broker {
@@ -109,7 +110,7 @@ void Subscriptions::take_back(HolderId holder, QueueEndpoint& queue, const Overd
       "channel {}: {} deliveries go back to {}, because they were not settled within {} ms",
       caller_.connection()->channel_name(caller_.number()), positions.size(),
       caller_.where("queue", queue.def().name), overdue.limit);
-  queue.settle(holder, positions, Settle::requeue);
+  queue.settle(holder, positions, return_of_departed(caller_, queue.def(), positions.size()));
 }
 
 void Subscriptions::mark_timed_out(Unacked& delivery) {

@@ -325,6 +325,7 @@ bool TransactionCommit::continue_commit() {
 
 void TransactionCommit::wait_for_disc() {
   stage_ = Stage::idle;
+  if (outcome_ != Outcome::done) links_.caller.is_interrupted = true;
   links_.caller.broker().when_durable([this, alive = links_.caller.alive()] {
     if (alive.expired() || !done_) return;
     if (attached_)

@@ -185,6 +185,8 @@ class Queues final : public QueueHost,
   }
   bool is_served_here(metadata::QueueUid uid) const override { return served_.contains(uid); }
   bool has_lasting_transfers() const override { return links_.owner.has_lasting_transfers(); }
+  bool has_fair_delivery_limit() const override { return links_.owner.has_fair_delivery_limit(); }
+  void note_given_up(const metadata::QueueDef& def) override { links_.owner.note_given_up(def); }
   bool may_repeat_letters(metadata::QueueUid uid) const override {
     return dead_letters_.may_repeat(uid);
   }

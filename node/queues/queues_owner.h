@@ -50,6 +50,9 @@ class QueuesOwner {
   virtual bool holds_queues() const = 0;
   virtual bool has_other_members() const = 0;
   virtual bool has_lasting_transfers() const = 0;
+  /// As QueueHost::has_fair_delivery_limit and note_given_up.
+  virtual bool has_fair_delivery_limit() const = 0;
+  virtual void note_given_up(const metadata::QueueDef& def) = 0;
   /// As QueueHost::keeps_held_letters.
   virtual bool keeps_held_letters(metadata::QueueUid uid) const = 0;
   /// `source` has sent a held queue a dead letter that it could not keep.

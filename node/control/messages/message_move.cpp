@@ -33,7 +33,10 @@ class MessageMoveWork final : public QueueWork {
   }
 
   ~MessageMoveWork() override {
-    if (const auto queue = call_.app_runs() ? queue_.lock() : nullptr) queue->release(holder_);
+    const auto queue = call_.app_runs() ? queue_.lock() : nullptr;
+    if (!queue) return;
+    queue->note_interruption(holder_);
+    queue->release(holder_);
   }
 
  private:

@@ -71,6 +71,8 @@ void ChannelCalls::error(ReplyCode code, std::string text, MethodId method) {
     if (missing.code != Errc::not_found) code = ReplyCode::internal_error;
     text = std::move(missing.text);
   }
+  if (code == ReplyCode::internal_error) session_.note_interruption();
+  if (method == amqp::TxCommit::kId) is_interrupted = true;
   broker().log().error(
       LogArea::channel,
       "Channel error on connection {} (vhost: '{}', user: '{}'), channel {}: {} - {}",

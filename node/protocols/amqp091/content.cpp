@@ -4,26 +4,14 @@
 
 namespace warren::broker {
 
-namespace {
-
-/// Whether the client is a shovel or a federation link, of this product or of RabbitMQ. It removes
-/// the only copy of a message, so it must get all headers.
-bool is_forwarding_client(const FieldTable& client_properties) {
-  const FieldValue* value = client_properties.find("connection_name");
-  if (value == nullptr) return false;
-  const auto name = value->as_string();
-  return name && (name->starts_with("Shovel ") || name->starts_with("Federation link "));
-}
-
-}  // namespace
-
 void ContentWriter::write_checked(MessageView message, std::string_view props,
                                   const BlockRef& keep) {
   Session& session = channel_.session();
   auto& connection = session.connection();
   const std::uint32_t frame_max = connection.frame_max();
   std::string shortened;
-  if (!amqp::fits_frame(props, frame_max) && !is_forwarding_client(session.properties()))
+  // A forwarder removes the only copy of a message, so it must get all headers.
+  if (!amqp::fits_frame(props, frame_max) && !session.is_forwarder())
     props = amqp::fit_to_frame(props, frame_max, shortened);
   // The conversion from another protocol may have left out headers too.
   if (!has_warned_ && props.find(amqp::kOmittedHeaders) != std::string_view::npos) {

@@ -291,6 +291,7 @@ void Session::on_refused(const std::string& why) {
 void Session::disconnected(const std::string& why) { connection_.on_disconnected(why); }
 
 void Session::close(CloseReason, std::string text) {
+  note_interruption();
   connection_.close({ReplyCode::connection_forced, std::move(text), 0});
   touch();
 }

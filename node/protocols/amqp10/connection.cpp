@@ -358,6 +358,7 @@ void Connection::fail(Fault fault) {
 }
 
 void Connection::close(broker::CloseReason reason, std::string text) {
+  note_interruption();
   const bool expired = reason == broker::CloseReason::credentials_expired;
   // RabbitMQ's Go client recognises a close by an operator by these words.
   const bool by_operator = reason == broker::CloseReason::by_operator;

@@ -433,6 +433,7 @@ std::uint64_t MqttPublisher::write_answers() {
     next.state = Answer::State::ready;
     if (next.ack.reason == Reason::implementation_specific_error &&
         context_.version != mqtt::Version::v5) {
+      context_.caller.is_interrupted = true;
       context_.fail(next.ack.reason, "a queue has refused a message");
       break;
     }

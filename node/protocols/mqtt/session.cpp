@@ -327,6 +327,7 @@ void MqttSession::disconnected(const std::string& why) {
 }
 
 void MqttSession::close(CloseReason reason, std::string text) {
+  note_interruption();
   if (reason == CloseReason::node_unavailable)
     return fail(Reason::server_shutting_down, text, LogLevel::warning, Ending::node_leaves);
   if (reason == CloseReason::out_of_memory)

@@ -386,6 +386,7 @@ void Session::flush() {
         state_ == State::draining)
       if (const std::string* receipt = frame_.find("receipt"))
         refused = Receipts::RefusedMessage{*receipt};
+    if (refused) note_interruption();
     if (refused)
       fail({"Message refused",
             "A queue has refused a message or cannot be reached. The message may not be stored.",
@@ -441,6 +442,7 @@ void Session::shut() {
 }
 
 void Session::close(broker::CloseReason, std::string text) {
+  note_interruption();
   fail({"connection_forced", "CONNECTION_FORCED - " + text, true});
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/bound.h"
 #include "cluster/replica/reads/entry_loader.h"
+#include "node/queues/queue/returns/blame.h"
 
 namespace warren::broker {
 
@@ -15,13 +16,14 @@ constexpr std::size_t kBytesReadPerStep = 128 << 10;
 
 ContentsSlice::Returned returned_for_slice(Position p, const codec::Returns& returns) {
   using State = ContentsSlice::Returned::State;
-  if (!returns.dead()) return {p, returns.count, returns.until, State::ready};
-  if (returns.is_committed()) return {p, returns.count, 0, State::ready};
+  const std::uint32_t count = blamed_count(returns.count, returns.blame);
+  if (!returns.dead()) return {p, count, returns.until, State::ready};
+  if (returns.is_committed()) return {p, count, 0, State::ready};
   // A message that has expired or overflowed does so again where it is loaded.
   switch (returns.death_reason()) {
-    case DeathReason::rejected: return {p, returns.count, 0, State::rejected};
-    case DeathReason::delivery_limit: return {p, returns.count, 0, State::beyond_limit};
-    default: return {p, returns.count, 0, State::ready};
+    case DeathReason::rejected: return {p, count, 0, State::rejected};
+    case DeathReason::delivery_limit: return {p, count, 0, State::beyond_limit};
+    default: return {p, count, 0, State::ready};
   }
 }
 

@@ -142,6 +142,7 @@ void ClientConsumer::end(QueueError why) {
 
 void ClientConsumer::hand_over(std::span<const Position> positions, ClientConsumer& heir) {
   if (heir.held_.empty()) heir.ages_ = ages_;
+  heir.is_interrupted_ = true;
   for (const Position position : positions)
     if (const auto held = held_.take(position)) heir.held_.add(*held);
 }
@@ -330,6 +331,7 @@ void ClientConsumer::give_back() {
 
 void ClientConsumer::settle(std::span<const Position> positions, Settle how,
                             std::string_view headers) {
+  is_interrupted_ |= how == Settle::interrupted;
   const auto kept_headers =
       headers.empty() ? nullptr : std::make_shared<const std::string>(headers);
   for (const Position position : positions) {

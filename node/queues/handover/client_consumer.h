@@ -43,6 +43,8 @@ class ClientConsumer final : public ConsumerSink {
   void hand_over(std::span<const Position> positions, ClientConsumer& heir);
   /// The client has gone. Returns the deliveries that it held.
   HeldRing release();
+  /// See QueueEndpoint::note_interruption.
+  bool is_interrupted() const { return is_interrupted_; }
 
   // ---- changes of leader
   /// Subscribes at the leader. Requires: it serves, and the consumer is detached.
@@ -110,6 +112,7 @@ class ClientConsumer final : public ConsumerSink {
   bool is_active_{false};      ///< it is the single active or the exclusive consumer
   bool was_activated_{false};  ///< by the current leader
   bool wants_pump_{false};
+  bool is_interrupted_{false};
 };
 
 }  // namespace warren::broker

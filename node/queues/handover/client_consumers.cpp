@@ -90,9 +90,13 @@ void ClientConsumers::release(HolderId holder) {
   auto gone = all_.extract(holder);
   HeldRing held = gone ? gone.mapped().release() : HeldRing();
   if (!held.empty() && !is_stream() && !proxy_.deleted_) {
-    const bool fails = proxy_.def().level >= metadata::CompatLevel::v4_3;
+    Settle how =
+        proxy_.def().level >= metadata::CompatLevel::v4_3 ? Settle::failed : Settle::requeue;
+    if (held.size() > 1 && host_.has_fair_delivery_limit()) how = Settle::abandoned;
+    if (gone.mapped().is_interrupted() && host_.has_fair_delivery_limit())
+      how = Settle::interrupted;
     const std::size_t before = settlements_.weight();
-    settlements_.returns().add_all(std::move(held), fails ? Settle::failed : Settle::requeue);
+    settlements_.returns().add_all(std::move(held), how);
     note_remembered(before);
   }
   if (proxy_.serving_ || gone)

@@ -30,6 +30,7 @@ class ProxyHost : public PeerView {
   /// Counts the deliveries that wait on this node for their consumers.
   virtual MemoryAccount* delivery_account() = 0;
   virtual const Interruptions& interruptions() const = 0;
+  virtual bool has_fair_delivery_limit() const = 0;
 };
 
 /// The way to a leader.

@@ -119,8 +119,8 @@ void ClientSide::send_request(metadata::QueueUid uid, HolderId holder, const Lea
 
 void ClientSide::settle(metadata::QueueUid uid, HolderId holder, std::span<const Position> positions,
                         Settle how, std::string_view headers) {
-  if (!reachable_) return;
-  while (!positions.empty()) {
+  if (!reachable_ || (positions.empty() && how != Settle::interrupted)) return;
+  do {
     const auto part = positions.first(std::min<std::size_t>(positions.size(), kPositionsTogether));
     positions = positions.subspan(part.size());
     Out out = op(headers.empty() ? Op::settle : Op::settle_with);
@@ -129,7 +129,7 @@ void ClientSide::settle(metadata::QueueUid uid, HolderId holder, std::span<const
     out.u8(static_cast<std::uint8_t>(how));
     put_positions(out, part);
     if (!headers.empty()) out.text(headers);
-  }
+  } while (!positions.empty());
 }
 
 void ClientSide::release(metadata::QueueUid uid, HolderId holder) {

@@ -323,7 +323,7 @@ bool HomeSide::on_settle(In& in, bool with_headers) {
   std::string_view headers = with_headers ? in.text() : std::string_view();
   if (!in.ok()) return false;
   // A settlement has no answer, so its messages would stay with their holder if it were ignored.
-  const bool is_known = kind <= static_cast<std::uint64_t>(Settle::failed_reject);
+  const bool is_known = kind <= static_cast<std::uint64_t>(Settle::abandoned);
   const Settle how = is_known ? static_cast<Settle>(kind) : Settle::requeue;
   if (!is_known || headers.size() > kAddedHeadersBytesMax) {
     note_refusal("an unknown outcome, or too many headers with an outcome");

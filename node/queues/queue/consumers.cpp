@@ -36,6 +36,7 @@ Consumer& Consumers::add(ConsumerSpec spec, ConsumerSink& sink, Holder& holder) 
   c.sink = &sink;
   c.holder = &holder;
   holder.consumer = &c;
+  holder.connection = c.spec.connection;
   has_news_ = true;
   nodes_.add_consumer(c.spec.node);
   c.waiting = single_active_ && (expected_ != 0 ? c.spec.holder != expected_ : !order_.empty());

@@ -25,6 +25,8 @@ struct Holder {
   HeldRing held;
   Consumer* consumer{nullptr};
   Millis idle_since{0};  ///< the steady time since which it has held messages and settled none
+  std::uint64_t connection{0};  ///< that of its consumer, also after a cancellation
+  bool is_interrupted{false};   ///< see QueueEndpoint::note_interruption
 
   void hold(const Held& message, Millis now) {
     if (held.empty()) idle_since = now;
@@ -123,6 +125,8 @@ class Consumers {
       rounds_.back().head = c.next;
     }
   }
+  /// The consumer gets no turn until it is renewed.
+  void set_aside(Consumer& c) { unlist(c); }
   /// The consumer may have become able to take. True when it now takes part.
   bool renew(Consumer& c);
   /// Takes the consumers of suspected nodes out of the rounds, or back in (see ConsumerNodes).

@@ -9,6 +9,7 @@
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
 #include "node/queues/queue/keys/keyed_delivery.h"
+#include "node/queues/queue/returns/suspect_trials.h"
 
 namespace warren::broker {
 
@@ -147,6 +148,7 @@ bool Dispatcher::deliver_stretch(std::uint64_t most) {
   const bool logged = run->logged();
   const bool ttl = departures_.ttl_active();
   const bool counts = head.returned && state_.counts_returns();
+  const bool screens = state_.may_have_suspects(head.returned);
   const std::uint32_t* offsets = run->sparse ? run->extra->offsets.data() : nullptr;
   const std::uint64_t run_id = cursor.run_id;
   const char* data = run->block->data() + run->base;
@@ -172,6 +174,8 @@ bool Dispatcher::deliver_stretch(std::uint64_t most) {
     }
     if (m.record_size() >= ConsumerSink::kSmallBytes &&
         !c->sink->has_memory_for(m.record_size(), run->block.get()))
+      continue;
+    if (screens && !SuspectTrials::admits(*this, *c, p)) [[unlikely]]
       continue;
     const std::size_t body = m.body_size();
     d.holder = c->spec.holder;
@@ -223,6 +227,7 @@ bool Dispatcher::pump() {
   state_.wants_pump = false;
   state_.waits = false;
   if (state_.groups) state_.groups->begin_turn();
+  if (state_.trials) state_.trials->begin_turn();
   if (state_.ready.is_sorting()) state_.ready.sort_some(state_.host.turn_budget());
   state_.now_wall = state_.host.wall_ms();
   state_.now_steady = state_.host.steady_ms();
@@ -279,7 +284,14 @@ bool Dispatcher::deliver_ready() {
                                !state_.settings->single_active && awaited_->has_resubscribing());
   if (is_reordering() || (awaited_ && awaited_->delays_deliveries())) return consumers_.any_listed();
   RosterKeeper(*this).enter_consumers();
-  if (state_.groups) return KeyedDelivery(*this).deliver();
+  const bool waits = (state_.trials && state_.trials->deliver_prime_suspect()) ||
+                     (state_.groups ? KeyedDelivery(*this).deliver() : deliver_in_order());
+  if (state_.trials) [[unlikely]]
+    SuspectTrials::end_deliveries(*this);
+  return waits;
+}
+
+bool Dispatcher::deliver_in_order() {
   // The deliveries have half a slice even if the queue's other work has used the budget.
   const TurnBudget& budget = state_.host.turn_budget();
   const WorkUnits assured_until = budget.spent() + kSliceOfWork / 2;
@@ -337,6 +349,11 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
   Holder* const found = unready_.holders().find(id);
   if (found == nullptr) return;
   Holder& holder = *found;
+  if (how == Settle::interrupted && positions.empty()) [[unlikely]]
+    holder.is_interrupted = true;
+  // The node has judged these deliveries, but the trials must learn of the failure.
+  if (how == Settle::abandoned && id % kHoldersPerSession != kNodeHolder) [[unlikely]]
+    SuspectTrials::judge_end(*this, holder);
   holder.idle_since = state_.host.steady_ms();
   how == Settle::ack ? unready_.acknowledge(holder, positions) : unready_.give_back(holder, positions, how, headers);
   if (holder.consumer == nullptr) {
@@ -364,9 +381,8 @@ void Dispatcher::release_range(HolderId first, HolderId end) {
   if (awaited_) awaited_->give_up_place(first, end);
   state_.wants_pump = true;
   gets_.forget(first, end);
-  const bool fails = state_.tells_failures && end == first + 1;
   while (const Holder* holder = unready_.holders().first_in(first, end))
-    release(holder->id, fails ? Settle::failed : Settle::requeue);
+    release(holder->id, end == first + 1 ? SuspectTrials::judge_end(*this, *holder) : Settle::recalled);
 }
 
 std::uint64_t Dispatcher::purge(const Origin& id) {

@@ -53,7 +53,7 @@ class Dispatcher final : public LiveSource {
   void resume(HolderId holder);
   GetRequests& gets() { return gets_; }
   void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {});
-  /// A single holder is a client that has gone, which fails its deliveries at level 4.3. A wider
+  /// A single holder is a client that has gone, which SuspectTrials judges. A wider
   /// range is a node that was lost, for which the messages are not to blame.
   void release_range(HolderId first, HolderId end);
   void release(HolderId holder, Settle how);
@@ -111,6 +111,7 @@ class Dispatcher final : public LiveSource {
 
   /// Delivers ready messages as far as the consumers and the store allow.
   bool deliver_ready();
+  bool deliver_in_order();
   bool deliver_stretch(std::uint64_t most);
   /// Starts or ends message groups, as the settings say.
   void reconcile_groups();

@@ -5,6 +5,7 @@
 #include "node/queues/queue/dispatcher.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/keys/message_groups.h"
+#include "node/queues/queue/returns/suspect_trials.h"
 
 namespace warren::broker {
 
@@ -18,6 +19,7 @@ Millis Dispatcher::next_timer() {
   const Millis now = state_.host.steady_ms();
   Millis at = std::min(departures_.next_expiry(now), state_.gate.next_due(consumers_));
   if (awaited_) at = std::min(at, awaited_->next_due());
+  if (state_.trials) at = std::min(at, state_.trials->next_due());
   at = std::min({at, lifetime_.next_due(), unready_.next_due(), consumers_.next_review(now).value_or(at)});
   if (const DelaySchedule* delayed = enqueuer_.delayed()) at = std::min(at, delayed->next_due(now));
   return at == kNeverDue ? 0 : std::max<Millis>(at, 1);
@@ -100,6 +102,7 @@ void Dispatcher::fill(QueueStats& stats) {
   if (const DelaySchedule* delayed = enqueuer_.delayed())
     stats.memory_bytes += delayed->memory_bytes();
   if (state_.groups) stats.memory_bytes += state_.groups->schedule().memory_bytes();
+  if (state_.trials) stats.memory_bytes += state_.trials->memory_bytes();
 }
 
 void Dispatcher::shrink() {

@@ -84,7 +84,14 @@ constexpr std::uint64_t kReturnsAtBack = kReturnsInFull - 1;
 /// Likewise: the tenure and the offset of a transfer follow, and then the rest in any of the other forms.
 constexpr std::uint64_t kReturnsTransferred = kReturnsInFull - 2;
 
+/// Likewise: Returns::blame follows, and then the rest in any of the other forms.
+constexpr std::uint64_t kReturnsBlamed = kReturnsInFull - 3;
+
 void put_returns(std::string& out, const Returns& returns) {
+  if (returns.blame != 0) {
+    put(out, kReturnsBlamed);
+    put(out, returns.blame);
+  }
   if (returns.tenure != 0)
     for (const std::uint64_t v : {kReturnsTransferred, returns.tenure, 0 - returns.number_offset}) put(out, v);
   if (returns.before != 0) {
@@ -116,12 +123,21 @@ Returns take_placed_returns(ByteReader& in, std::uint64_t first) {
   return returns;
 }
 
-Returns take_returns(ByteReader& in) {
-  if (const std::uint64_t first = take(in); first != kReturnsTransferred) return take_placed_returns(in, first);
+Returns take_transferred_returns(ByteReader& in, std::uint64_t first) {
+  if (first != kReturnsTransferred) return take_placed_returns(in, first);
   const std::uint64_t tenure = take(in), distance = take(in);
   Returns returns = take_placed_returns(in, take(in));
   returns.tenure = tenure;
   returns.number_offset = 0 - distance;
+  return returns;
+}
+
+Returns take_returns(ByteReader& in) {
+  if (const std::uint64_t first = take(in); first != kReturnsBlamed) return take_transferred_returns(in, first);
+  const std::uint64_t blame = take(in);
+  if (blame == 0 || blame > UINT32_MAX) in.fail();
+  Returns returns = take_transferred_returns(in, take(in));
+  returns.blame = static_cast<std::uint32_t>(blame);
   return returns;
 }
 

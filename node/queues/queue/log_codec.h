@@ -68,6 +68,7 @@ struct Returns {
   /// Of a message whose transfer is decided. The number is kept as its distance
   /// from the position, so that neighbours are equal.
   std::uint64_t tenure{0}, number_offset{0};
+  std::uint32_t blame{0};  ///< an encoded Blame, or 0; needs the feature flag fair_delivery_limit
   bool operator==(const Returns&) const = default;
 
   TransferId transfer_at(Position p) const { return tenure == 0 ? TransferId{} : TransferId{tenure, p + number_offset}; }

@@ -139,6 +139,10 @@ enum class Settle : std::uint8_t {
   unseen,   ///< back to its place: the client never got it, so no failed delivery
   failed,   ///< as requeue, and adds to Delivery::failed_count
   failed_reject,  ///< as reject, and the dead letter counts one more failed delivery
+  // These do not count towards the delivery limit. Between nodes they need the flag fair_delivery_limit.
+  recalled,     ///< as requeue, but the broker has caused it
+  interrupted,  ///< as the end of a channel, which the broker has caused
+  abandoned,    ///< as the end of a channel that held several messages, which become suspects
 };
 constexpr bool is_rejection(Settle how) { return how == Settle::reject || how == Settle::failed_reject; }
 
@@ -273,6 +277,7 @@ struct QueueStats : QueueFigures {
   MessageAccount account;
   QueueProgress progress;
   StallEvidence stall;
+  Millis given_up_ms{0};  ///< the wall time at which the delivery limit last dropped a message; 0 = never
 };
 
 /// The last consumer that a queue had, while it has none.
@@ -371,6 +376,9 @@ class QueueEndpoint {
   virtual void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {}) = 0;
   /// The holder is gone (channel closed): unsubscribes it and requeues whatever it holds.
   virtual void release(HolderId holder) = 0;
+  /// Says that the broker causes the release() that follows, so no message is to blame. It also covers the deliveries that are
+  /// still on their way. Requires: the queue is no stream. One on another node needs the flag fair_delivery_limit.
+  void note_interruption(HolderId holder) { settle(holder, {}, Settle::interrupted); }
 
   /// Removes the ready messages. The answer waits while a new leader withholds messages. Errors: expired.
   virtual void purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) = 0;
@@ -524,6 +532,10 @@ class QueueHost : public PeerView, public TransferHost {
   virtual Millis due_ms(const QueueEndpoint&, const MessageView&) const = 0;
   /// What makes a message equal to another for queues that deduplicate; MessageKey() = nothing.
   virtual MessageKey key_of(const QueueEndpoint&, const MessageView&) const = 0;
+  /// Whether the feature flag fair_delivery_limit is enabled.
+  virtual bool has_fair_delivery_limit() const { return true; }
+  /// The delivery limit has dropped a message, because the queue has no dead letter exchange.
+  virtual void note_given_up(const metadata::QueueDef&) {}
   /// QueueStats may have changed. Told once; then not before Queue::looked_at().
   virtual void figures_changed(metadata::QueueUid) = 0;
   /// The queue's life is over: last consumer of an auto-delete queue went, or x-expires passed.

@@ -9,6 +9,8 @@
 #include "node/queues/queue/keys/message_groups.h"
 #include "node/queues/queue/once/transfer_numbers.h"
 #include "node/queues/queue/publishing/run_splitter.h"
+#include "node/queues/queue/returns/blame.h"
+#include "node/queues/queue/returns/suspect_trials.h"
 
 namespace warren::broker {
 namespace {
@@ -19,6 +21,10 @@ std::optional<Millis> chosen_delivery_time(std::string_view headers) {
   const auto table = FieldTable::decode(headers);
   const FieldValue* const value = table ? table->find(kDeliveryTimeHeader) : nullptr;
   return value == nullptr ? std::nullopt : value->as_int();
+}
+
+bool is_end_of_channel(Settle how) {
+  return how == Settle::interrupted || how == Settle::abandoned;
 }
 
 bool applies_to(const RetryWait& retry, bool failed) {
@@ -76,7 +82,8 @@ ReadyIndex QueueState::empty_index() const {
 }
 
 void QueueState::note_settlement(Position p, Settle how, std::string_view headers) {
-  const bool failed = how == Settle::failed || how == Settle::failed_reject;
+  const bool failed = how == Settle::failed || how == Settle::failed_reject ||
+                      (tells_failures && is_end_of_channel(how));
   if (!(quorum || (tells_failures && counts_returns())) || (!failed && headers.empty())) return;
   const codec::Returns before = ledger.failures(p);
   auto counts = ReturnCounts::decode(before.count);
@@ -88,14 +95,28 @@ void QueueState::note_settlement(Position p, Settle how, std::string_view header
 QueueState::ReturnVerdict QueueState::count_return(Position p, Settle how,
                                                    std::string_view headers) {
   if (how == Settle::unseen || !counts_returns()) return {};
-  ReturnCounts counts = ReturnCounts::decode(ledger.failures(p).count);
+  const codec::Returns before = ledger.failures(p);
+  ReturnCounts counts = ReturnCounts::decode(before.count);
   ++counts.returns;
-  const bool failed = !tells_failures || how == Settle::failed;
+  const bool failed = !tells_failures || how == Settle::failed || is_end_of_channel(how);
   const std::uint32_t failures = tells_failures ? counts.failed : counts.returns;
   const std::int64_t limit = settings->delivery_limit.value_or(-1);
-  if (failed && limit >= 0 && failures > limit) return {true, 0};
+  const bool is_excused = failed && (how == Settle::recalled || is_end_of_channel(how)) &&
+                          host.has_fair_delivery_limit();
+  auto blame = Blame::decode(before.blame);
+  if (!blame && is_excused && limit >= 0) blame = Blame{failures - 1};
+  if (blame && failed && !is_excused) ++blame->failures;
+  if (blame && how == Settle::abandoned) ++blame->suspicions;
+  if (failed && !is_excused && limit >= 0 && (blame ? blame->failures : failures) > limit) {
+    if (!settings->dead_letter_exchange) {
+      history().given_up_ms = host.wall_ms();
+      host.note_given_up(queue.def());
+    }
+    return {true, 0};
+  }
   const Millis until = next_delivery_time(*this, failed, failures, headers);
-  ledger.set_failures(p, {counts.encode(), until});
+  ledger.set_failures(
+      p, {.count = counts.encode(), .until = until, .blame = blame ? blame->encode() : 0});
   return {false, until};
 }
 

@@ -23,6 +23,7 @@ namespace warren::broker {
 
 class BacklogLogger;
 class MessageGroups;
+class SuspectTrials;
 class TransferNumbers;
 class UnreadyMessages;
 
@@ -103,6 +104,10 @@ struct QueueState {
   bool counts_returns() const {
     return quorum || settings->delivery_limit.has_value() || settings->retry.has_value();
   }
+  /// Whether a delivery needs the consent of SuspectTrials::admits.
+  bool may_have_suspects(bool is_returned) const {
+    return trials || (is_returned && settings->delivery_limit);
+  }
   /// Records a failed delivery and the headers that a consumer has added, if the settlement has
   /// any.
   void note_settlement(Position p, Settle how, std::string_view headers);
@@ -169,6 +174,7 @@ struct QueueState {
   std::unique_ptr<MessageGroups> groups;          ///< null unless the queue groups its messages
   std::unique_ptr<BacklogLogger> backlog_logger;  ///< null unless a backlog is being logged
   std::unique_ptr<TransferNumbers> numbers;       ///< null until the first transfer
+  std::unique_ptr<SuspectTrials> trials;          ///< null unless a consumer has vanished lately
   DeliveryGate gate{settings->paused};
   DeliveryWindow window;
   std::vector<Cursor> cursors;   ///< see cursor_of()

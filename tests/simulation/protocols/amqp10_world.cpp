@@ -83,6 +83,7 @@ class Amqp10Clients final : public ProtocolClients {
     for (Amqp10Queue* queue : {&work_, &work_, &classic_, &classic_})
       add_receiver(*queue, &Amqp10Clients::judge_work);
     add_receiver(poison_, &Amqp10Clients::judge_poison);
+    poison_receiver_ = &receivers_.back();
     add_receiver(dead_, &Amqp10Clients::judge_dead);
   }
   Amqp10Sender& add_sender(Amqp10Queue& queue, bool busy) {
@@ -103,7 +104,10 @@ class Amqp10Clients final : public ProtocolClients {
   }
 
   Verdict judge_poison(const Delivery& delivery) {
-    if (delivery.delivery_count > kPoisonLimit)
+    // At level 4.3, the header also counts lost connections, for which a message may not be to
+    // blame.
+    const std::uint64_t excused = is_4_3_ ? poison_receiver_->connection_attempts() - 1 : 0;
+    if (delivery.delivery_count > kPoisonLimit + excused)
       throw Violation{"limit-is-kept", fmt::format("{} comes after {} failed deliveries",
                                                    delivery.body, delivery.delivery_count)};
     const std::uint64_t reported = poison_failures_[delivery.body]++;
@@ -173,6 +177,7 @@ class Amqp10Clients final : public ProtocolClients {
   Amqp10Declarer declarer_;
   std::deque<Amqp10Sender> senders_;
   std::deque<Amqp10Receiver> receivers_;
+  const Amqp10Receiver* poison_receiver_{nullptr};
   std::map<std::string, std::uint64_t> poison_failures_;
   std::set<std::string> marks_, first_ranked_;
   bool restarted_{false};

@@ -31,6 +31,7 @@ void WireClient::act() {
 }
 
 void WireClient::dial() {
+  ++connection_attempts_;
   if (absent_) return;
   socket_ = shared_.network.dial(
       shared_.make_session,

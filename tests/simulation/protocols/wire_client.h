@@ -35,6 +35,7 @@ class WireClient {
   /// An absent client has no connection.
   void set_absent(bool absent) { absent_ = absent; }
   const std::string& name() const { return name_; }
+  std::uint64_t connection_attempts() const { return connection_attempts_; }
   /// Whether the client has a connection to a node that no fault has touched meanwhile.
   bool undisturbed() const { return socket_ && socket_->undisturbed(); }
 
@@ -73,6 +74,7 @@ class WireClient {
   Shared& shared_;
   const std::string name_, heartbeat_;
   std::shared_ptr<ClientSocket> socket_;
+  std::uint64_t connection_attempts_{0};
   std::string input_;
   bool open_{false}, absent_{false};
   Micros heard_at_{0}, beat_at_{0};

@@ -46,6 +46,7 @@ struct QueueHistory {
   std::uint64_t operator_acks{0};  ///< the part of `counters.ack` that no consumer has sent
   OldestMessage oldest;
   ReturnedMessage returned;
+  Millis given_up_ms{0};  ///< see QueueStats::given_up_ms
 
   // ---- kept by the reviews, in steady time
   Position reading{0};    ///< the message that is being read for its time of arrival

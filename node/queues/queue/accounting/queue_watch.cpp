@@ -45,6 +45,7 @@ void QueueWatch::report(QueueStats& stats) const {
     account.removed += history_->operator_acks;
     account.acknowledged =
         counters.ack - history_->operator_acks + counters.deliver_no_ack + counters.get_no_ack;
+    stats.given_up_ms = history_->given_up_ms;
     const Position oldest = oldest_position();
     note_oldest(oldest);
     note_progress();

@@ -1,5 +1,8 @@
 #include "node/queues/queue/delivery/checkout.h"
 
+#include "node/queues/queue/dispatcher.h"
+#include "node/queues/queue/returns/suspect_trials.h"
+
 namespace warren::broker {
 
 Delivery Choice::delivery(HolderId holder, const BlockRef& block) const {
@@ -28,6 +31,14 @@ Choice choose_head(QueueState& state) {
   return {head, run, MessageView(run->block->data() + run->base + cursor.offset)};
 }
 
+Choice choose_at(QueueState& state, const ReadyIndex::Head& at) {
+  const Run* run = state.ledger.open(state.side, at.first);
+  const bool waits = run == nullptr || state.window.open_at(state, *run, at) <= at.first;
+  state.ledger.pager().set_spared(waits);
+  if (waits) return wait_for_run(state, run);
+  return {at, run, MessageView(run->block->data() + run->base + state.side.offset)};
+}
+
 Held check_out(QueueState& state, const Choice& choice) {
   const Held held =
       state.held_of(choice.message, choice.at.first, choice.at.level, choice.run->logged());
@@ -37,6 +48,36 @@ Held check_out(QueueState& state, const Choice& choice) {
   state.gate.note_delivered(1);
   if (choice.at.returned) ++state.counters().redeliver;
   return held;
+}
+
+void deliver_choice(Dispatcher& queue, Consumer& consumer, const Choice& choice) {
+  QueueState& state = queue.state();
+  const ConsumerSpec& spec = consumer.spec;
+  const std::size_t bytes = choice.message.record_size();
+  if (bytes >= ConsumerSink::kSmallBytes &&
+      !consumer.sink->has_memory_for(bytes, choice.run->block.get()))
+    return;
+  if (state.may_have_suspects(choice.at.returned) &&
+      !SuspectTrials::admits(queue, consumer, choice.at.first))
+    return;
+  const Delivery delivery = choice.delivery(spec.holder, choice.run->block);
+  if (choice.at.returned && state.counts_returns())
+    consumer.sink->deliver(CountedDelivery(delivery, state.ledger.failures(choice.at.first)));
+  else
+    consumer.sink->deliver(delivery);
+  Held held = check_out(state, choice);
+  held.auto_ack = spec.no_ack;
+  if (spec.removes_on_delivery()) {
+    ++state.counters().deliver_no_ack;
+    // Its key waits for the commit of the removal, as after an acknowledgement.
+    state.unready.note_move(held, MessageState::ready, MessageState::held, spec.holder);
+    state.unready.note_move(held, MessageState::held, MessageState::gone);
+    state.take_out(held);
+  } else {
+    if (!spec.no_ack) ++state.counters().deliver;
+    state.unready.deliver(*consumer.holder, held);
+  }
+  queue.consumers().served(consumer);
 }
 
 Peeked show_message(QueueState& state, Position p, bool returned,

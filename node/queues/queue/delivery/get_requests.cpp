@@ -7,8 +7,30 @@
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
 #include "node/queues/queue/keys/keyed_delivery.h"
+#include "node/queues/queue/returns/suspect_trials.h"
 
 namespace warren::broker {
+namespace {
+
+/// A client that must not have the next message yet finds the queue empty. It could not settle its
+/// other messages while it waited.
+Choice choose_for_request(Dispatcher& queue, const GetRequests::Request& get) {
+  QueueState& state = queue.state();
+  const Holder newcomer{.id = get.holder};
+  const auto holder = [&]() -> const Holder& {
+    const Holder* const known = state.unready.holders().find(get.holder);
+    return known != nullptr ? *known : newcomer;
+  };
+  Choice choice =
+      state.trials && !get.no_ack ? state.trials->choose_prime_suspect(holder()) : Choice{};
+  if (choice.run == nullptr && !choice.waits)
+    choice = state.groups ? KeyedDelivery(queue).choose_for_get(get.holder) : choose_head(state);
+  if (choice.run == nullptr || get.no_ack || !state.may_have_suspects(choice.at.returned))
+    return choice;
+  return SuspectTrials::admits(queue, holder(), choice.at.first) ? choice : Choice{};
+}
+
+}  // namespace
 
 void GetRequests::add(Request get) {
   const QueueState& state = queue_.state();
@@ -63,7 +85,7 @@ bool GetRequests::try_answer(Request& get) {
   // its channel could acknowledge nothing meanwhile.
   if (!state.ready.empty() && !state.ledger.failed() && state.gate.admits_get()) {
     RosterKeeper(queue_).enter_holder(get.holder);
-    choice = state.groups ? KeyedDelivery(queue_).choose_for_get(get.holder) : choose_head(state);
+    choice = choose_for_request(queue_, get);
   }
   if (choice.waits) return false;
   if (choice.run == nullptr) {

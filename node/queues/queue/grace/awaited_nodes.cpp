@@ -189,7 +189,7 @@ bool AwaitedNodes::advance(std::uint64_t member, Node& node) {
   // The workers of a process that had ended before the take-over hold nothing that a purge must
   // leave.
   if (node.may_hold_withheld && !(node.has_ended && now() < proof_until_)) purges_.spare_withheld();
-  release_messages(node, Settle::requeue);
+  release_messages(node, Settle::recalled);
   if (node.consumers.active != 0) set_place(node, 0);
   if (is_over || node.phase == Phase::resubscribing) return false;
   node.phase = Phase::past_grace;

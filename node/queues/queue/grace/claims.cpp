@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/queues/queue/keys/message_groups.h"
+#include "node/queues/queue/returns/blame.h"
 
 namespace warren::broker {
 
@@ -16,12 +17,19 @@ bool Claims::is_known_return(const Holding& holding) const {
 /// also have committed the failure of a rejection, which the client's node is going to repeat.
 void Claims::restore_counts(const Holding& holding) {
   if (holding.is_acknowledged() || holding.counts == Holding::kUnknownCounts) return;
-  const std::uint32_t logged = state_.ledger.failures(holding.position).count;
+  const codec::Returns returns = state_.ledger.failures(holding.position);
+  const std::uint32_t logged = returns.count;
   const bool is_repeated =
       holding.claim == Claim::rejected &&
       ReturnCounts::decode(logged).returns == ReturnCounts::decode(holding.counts).returns;
-  if (logged < holding.counts || (logged > holding.counts && is_repeated))
-    state_.ledger.set_failures(holding.position, {holding.counts, 0});
+  if (logged == holding.counts || (logged > holding.counts && !is_repeated)) return;
+  auto blame = Blame::decode(returns.blame);
+  const auto failures = state_.tells_failures ? &ReturnCounts::failed : &ReturnCounts::returns;
+  const std::uint32_t known = ReturnCounts::decode(logged).*failures;
+  if (blame)
+    blame->failures += std::max(ReturnCounts::decode(holding.counts).*failures, known) - known;
+  state_.ledger.set_failures(holding.position,
+                             {.count = holding.counts, .blame = blame ? blame->encode() : 0});
 }
 
 /// Takes a claimed message out of the sum of ready bytes. The last message takes all remaining

@@ -184,6 +184,11 @@ std::optional<KeySchedule::Offer> KeySchedule::next_for(HolderId holder) const {
   return Offer{best->position, best->level};
 }
 
+bool KeySchedule::is_free_offer(Position p) const {
+  const auto at = entries_.find(p);
+  return at != entries_.end() && free_.count(RankOf()(at->second)) != 0;
+}
+
 const KeySchedule::Entry* KeySchedule::own_offer(HolderId holder) const {
   const auto own = owned_.lower_bound({holder, 0});
   return own != owned_.end() && own->key->offered_to == holder ? &*own : nullptr;

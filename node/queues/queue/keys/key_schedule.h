@@ -66,6 +66,7 @@ class KeySchedule {
   /// Makes the holder due if it has an offer of its own, and otherwise takes it out of the line.
   void review_owner(HolderId holder);
   bool has_free_offer() const { return !free_.empty(); }
+  bool is_free_offer(Position p) const;
   /// Whether a key with a ready message has a removal that is not committed.
   bool awaits_commit() const { return committing_keys_ != 0; }
   /// Whether such a commit would bring a new offer for anybody.

@@ -105,31 +105,9 @@ Choice KeyedDelivery::open_offer(HolderId holder) {
 /// Returns false if the delivery waits.
 bool KeyedDelivery::serve(Consumer& consumer) {
   if (state_.gate.room_for(consumer) == 0) return false;
-  const ConsumerSpec& spec = consumer.spec;
-  const Choice choice = open_offer(spec.holder);
+  const Choice choice = open_offer(consumer.spec.holder);
   if (choice.run == nullptr) return !choice.waits;
-  const std::size_t bytes = choice.message.record_size();
-  if (bytes >= ConsumerSink::kSmallBytes &&
-      !consumer.sink->has_memory_for(bytes, choice.run->block.get()))
-    return true;
-  const Delivery delivery = choice.delivery(spec.holder, choice.run->block);
-  if (choice.at.returned && state_.counts_returns())
-    consumer.sink->deliver(CountedDelivery(delivery, state_.ledger.failures(choice.at.first)));
-  else
-    consumer.sink->deliver(delivery);
-  Held held = check_out(state_, choice);
-  held.auto_ack = spec.no_ack;
-  if (spec.removes_on_delivery()) {
-    ++state_.counters().deliver_no_ack;
-    // Its key waits for the commit of the removal, as after an acknowledgement.
-    state_.unready.note_move(held, MessageState::ready, MessageState::held, spec.holder);
-    state_.unready.note_move(held, MessageState::held, MessageState::gone);
-    state_.take_out(held);
-  } else {
-    if (!spec.no_ack) ++state_.counters().deliver;
-    state_.unready.deliver(*consumer.holder, held);
-  }
-  queue_.consumers().served(consumer);
+  deliver_choice(queue_, consumer, choice);
   return true;
 }
 

@@ -100,6 +100,7 @@ void CommitIntake::hand_over(HolderId holder, const HandOver& request) {
   for (const Position p : request.positions)
     if (const auto held = state_.unready.holders().take(p, holder, holder + 1))
       state_.unready.hold(heir, *held, MessageState::held);
+  queue_.settle(heir, {}, Settle::interrupted);  // The client has done its work on these.
   queue_.settle(holder, {}, Settle::ack);
 }
 

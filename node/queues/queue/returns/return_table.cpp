@@ -16,7 +16,7 @@ std::uint16_t place_in_return_page(Position page, Position p) {
   return static_cast<std::uint16_t>(std::clamp(p, page, page + kReturnsPerPage) - page);
 }
 
-bool has_only_count(const codec::Returns& returns) {
+bool has_only_counts(const codec::Returns& returns) {
   return returns.until == 0 && returns.before == 0 && returns.tenure == 0 &&
          returns.headers.empty();
 }
@@ -27,10 +27,12 @@ ReturnTable::Stretch::Stretch(std::uint16_t from, std::uint16_t to, const codec:
     : first(from),
       end(to),
       count(returns.count),
-      whole(has_only_count(returns) ? nullptr : std::make_unique<const codec::Returns>(returns)) {}
+      blame(returns.blame),
+      whole(has_only_counts(returns) ? nullptr : std::make_unique<const codec::Returns>(returns)) {}
 
 bool ReturnTable::Stretch::has(const codec::Returns& returns) const {
-  return whole ? *whole == returns : count == returns.count && has_only_count(returns);
+  return whole ? *whole == returns
+               : count == returns.count && blame == returns.blame && has_only_counts(returns);
 }
 
 std::optional<codec::Returns> ReturnTable::find(Position p) const {

@@ -12,7 +12,7 @@
 
 namespace warren::broker {
 
-/// Neighbours with equal returns share one stretch of 16 bytes. An empty table takes one pointer.
+/// Neighbours with equal returns share one stretch of 24 bytes. An empty table takes one pointer.
 class ReturnTable {
  public:
   bool empty() const { return !all_; }
@@ -35,12 +35,14 @@ class ReturnTable {
   /// Positions [first, end) of a page.
   struct Stretch {
     std::uint16_t first{0}, end{0};
-    std::uint32_t count{0};
-    std::unique_ptr<const codec::Returns> whole;  ///< null if there is nothing but the count
+    std::uint32_t count{0}, blame{0};
+    std::unique_ptr<const codec::Returns> whole;  ///< null if there is nothing but these two
 
     Stretch(std::uint16_t from, std::uint16_t to, const codec::Returns& returns);
     bool has(const codec::Returns& returns) const;
-    codec::Returns returns() const { return whole ? *whole : codec::Returns{count}; }
+    codec::Returns returns() const {
+      return whole ? *whole : codec::Returns{.count = count, .blame = blame};
+    }
   };
   using Page = std::vector<Stretch>;  ///< ascending, and never empty
   struct All {

@@ -60,6 +60,13 @@ void UnreadyMessages::acknowledge(Holder& holder, std::span<const Position> posi
   state_.ledger.remove_range(acked.first, acked.end, acked_bytes);
 }
 
+/// A commit requeues only the deliveries that it has failed to settle.
+void UnreadyMessages::give_back(Holder& holder, std::span<const Position> positions, Settle how,
+                                std::string_view headers) {
+  const bool is_recalled = holder.id == kCommitHolder && how == Settle::requeue;
+  returns_.settle(holder.held, positions, is_recalled ? Settle::recalled : how, headers);
+}
+
 void UnreadyMessages::release(HolderId id, Settle how) {
   returns_.release(holders().remove(id), how);
 }

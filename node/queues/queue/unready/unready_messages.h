@@ -39,9 +39,7 @@ class UnreadyMessages : public MessagePlaces {
   void acknowledge(Holder& holder, std::span<const Position> positions);
   /// Requires: `how` is not Settle::ack.
   void give_back(Holder& holder, std::span<const Position> positions, Settle how,
-                 std::string_view headers) {
-    returns_.settle(holder.held, positions, how, headers);
-  }
+                 std::string_view headers);
   /// Removes the holder, and returns all its messages.
   void release(HolderId id, Settle how);
   /// `until` is a wall time.

@@ -396,6 +396,12 @@ class Model : public Publisher, public StandaloneHost {
     auto held = it->second->held;
     std::sort(held.begin(), held.end());
     for (const auto& [position, id] : held) give_back(messages_.at(id));
+    // The model has no suspects, so a consumer with several deliveries returns them itself.
+    if (settings_.delivery_limit && held.size() > 1) {
+      std::vector<Position> positions;
+      for (const auto& [position, id] : held) positions.push_back(position);
+      queue_->settle(it->first, positions, Settle::requeue);
+    }
     queue_->release(it->first);
     drop_returned();
     sinks_.erase(it);
