@@ -111,8 +111,8 @@ inline constexpr QueueArgument kRows[] = {
     {"x-initial-cluster-size",          kStream,     kSize,     {kStream},     kArgument, risk::kNone,
      {"initial-cluster-size", kStream, kCount, "initial cluster size"}},
     // A declare accepts any value, but only an integer has an effect.
-    {"x-delivery-limit",                kQuorum,     kAny,      {kQuorum},     kLower, risk::kRemoves,
-     {"delivery-limit", kQuorum, kInteger, "delivery limit", Operators::lower}},
+    {"x-delivery-limit",                kNotStream,  kAny,      {kNotStream},  kLower, risk::kRemoves,
+     {"delivery-limit", kNotStream, kInteger, "delivery limit", Operators::lower}},
     // Classic queues accept this argument but do not compare it.
     {"x-queue-leader-locator",          kEvery,      kLeader,   {kNotClassic}, kArgument, risk::kNone,
      {"queue-leader-locator", kEvery, kLeader, "queue leader locator value"}},

@@ -247,11 +247,12 @@ void write(const PolicyDef& from, pb::Policy& to) {
   to.set_definition(from.definition);
   to.set_priority(from.priority);
   to.set_is_operator(from.is_operator);
+  to.set_limits_classic_queues(from.limits_classic_queues);
 }
 
 bool read(const pb::Policy& from, PolicyDef& to) {
   to = {from.vhost(),      from.name(),     from.pattern(),    from.apply_to(),
-        from.definition(), from.priority(), from.is_operator()};
+        from.definition(), from.priority(), from.is_operator(), from.limits_classic_queues()};
   return true;
 }
 

@@ -142,6 +142,8 @@ struct PolicyDef {
   std::string definition;   ///< JSON object
   std::int64_t priority{0};
   bool is_operator{false};
+  /// Without this mark, classic queues ignore a policy that has a delivery-limit, as in release 0.8.0.
+  bool limits_classic_queues{false};
   bool operator==(const PolicyDef&) const = default;
 };
 

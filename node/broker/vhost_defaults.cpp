@@ -10,6 +10,7 @@
 #include "cluster/metadata/vhost_id.h"
 #include "node/access/passwords.h"
 #include "node/broker/broker.h"
+#include "node/broker/policies/classic_delivery_limit.h"
 #include "node/broker/policies/policy_definition.h"
 
 namespace warren::broker {
@@ -30,6 +31,8 @@ Result<void> add_default_policies(Broker& broker, const std::string& vhost,
     if (valid) valid = validate_policy(policy);
     if (!valid)
       return invalid_vhost_default("default_policies.operator", policy.name, valid.error());
+    // A configuration file does not tell for which release it was written.
+    mark_classic_limit(policy, broker.catalogue(), policy.apply_to == "classic_queues");
     out.emplace_back(metadata::PutPolicy{std::move(policy)});
   }
   return {};

@@ -8,6 +8,7 @@
 #include "cluster/metadata/equivalence.h"
 #include "cluster/metadata/sweep.h"
 #include "node/broker/policies/argument_limit.h"
+#include "node/broker/policies/classic_delivery_limit.h"
 #include "node/broker/policies/group_conflicts.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
@@ -188,6 +189,7 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
     return existing;
   }
   if (auto valid = validate_queue_arguments(def); !valid) return valid.error();
+  if (auto valid = check_classic_limit(def, broker.catalogue()); !valid) return valid.error();
   if (!def.arguments.empty())
     if (auto fits = check_grouping_with_policies(def, broker.policies_for(def)); !fits)
       return fits.error();

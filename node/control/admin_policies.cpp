@@ -19,6 +19,7 @@
 #include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/queue_limits.h"
 #include "node/broker/definitions/without_effect.h"
+#include "node/broker/policies/classic_delivery_limit.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
@@ -106,6 +107,7 @@ Result<metadata::PolicyDef> given_policy(AdminCall& call, bool is_operator) {
   policy.is_operator = is_operator;
   if (auto valid = broker::validate_policy(policy); !valid) return valid.error();
   if (auto valid = broker::check_upstream_pattern(policy); !valid) return valid.error();
+  broker::mark_classic_limit(policy, call.broker().catalogue());
   return policy;
 }
 

@@ -355,8 +355,7 @@ def test_QUE_09_invalid_master_locator(env, value):
         env.ch().declare(env.name(), durable=True, arguments={"x-queue-master-locator": value})
 
 
-@case(table={"delivery-limit-on-classic": {"x-delivery-limit": 5},
-             "initial-group-size-on-classic": {"x-quorum-initial-group-size": 3},
+@case(table={"initial-group-size-on-classic": {"x-quorum-initial-group-size": 3},
              "max-age-on-classic": {"x-max-age": "1D"},
              "max-priority-on-quorum": {**QQ, "x-max-priority": 5},
              "queue-mode-on-quorum": {**QQ, "x-queue-mode": "lazy"},

@@ -24,7 +24,7 @@ void add_note_on_dead_letters(const QueueSettings& before, const QueueSettings& 
 void add_consequences_of_type(const QueueSettings& settings, AlterationPlan& plan) {
   if (plan.result.type == metadata::QueueType::classic) {
     plan.notes.emplace_back(
-        "A classic queue has no delivery limit. With only one copy, it loses its transient "
+        "A classic queue has no default delivery limit. With only one copy, it loses its transient "
         "messages in a restart.");
     return;
   }

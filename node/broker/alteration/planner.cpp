@@ -17,6 +17,7 @@
 #include "node/broker/alteration/idle_values.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/policies/argument_limit.h"
+#include "node/broker/policies/classic_delivery_limit.h"
 #include "node/broker/policies/group_conflicts.h"
 #include "node/broker/policies/operator_bounds.h"
 #include "node/broker/policies/queue_arguments.h"
@@ -159,6 +160,7 @@ class AlterationPlanner {
     declared.arguments.erase(metadata::kInertArgument);
     Result<void> valid = check_argument_count(declared.arguments, &before_.arguments);
     if (valid) valid = validate_queue_arguments(declared);
+    if (valid) valid = check_classic_limit(declared, context_.catalogue);
     if (valid) valid = check_grouping_with_policies(declared, context_.policies_after);
     return valid || refuse(fmt::format("A declaration would fail with: {}.", valid.error().text),
                            "Correct the arguments.");

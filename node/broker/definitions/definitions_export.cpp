@@ -18,6 +18,7 @@
 #include "node/broker/definitions/logout_record.h"
 #include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/standby_record.h"
+#include "node/broker/policies/classic_delivery_limit.h"
 
 namespace warren::broker {
 
@@ -72,6 +73,7 @@ void put_policy(json::object& to, const metadata::PolicyDef& def) {
   to["apply-to"] = def.apply_to.empty() ? "all" : def.apply_to;
   to["definition"] = raw(def.definition);
   to["priority"] = def.priority;
+  if (def.limits_classic_queues) to[kLimitsClassicQueuesField] = true;
 }
 
 json::object parameter_json(json::value value, Names names) {

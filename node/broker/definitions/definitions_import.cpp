@@ -22,6 +22,7 @@
 #include "node/broker/definitions/parameters.h"
 #include "node/broker/definitions/standby_record.h"
 #include "node/broker/policies/argument_limit.h"
+#include "node/broker/policies/classic_delivery_limit.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
@@ -138,6 +139,11 @@ class Importer {
 
   /// Tries the command on the copy, and keeps it if it changed something.
   Result<void> emit(const Fields& of, metadata::Command command) {
+    // An export names its broker's version, and marks the policies that limit classic queues.
+    if (auto* put = std::get_if<metadata::PutPolicy>(&command)) {
+      const bool is_export = level_of_document(document_) || document_.contains(kLimitsClassicQueuesField);
+      mark_classic_limit(put->def, work_, put->def.limits_classic_queues || !is_export);
+    }
     auto applied = work_.apply(command);
     if (!applied)
       return make_error(applied.error().code,
@@ -400,6 +406,7 @@ class Importer {
       if (auto ok = check_count(fields, former.arguments); !ok) return ok;
     if (auto ok = validate_queue_arguments(without_inert_mark(def)); !ok)
       return named(fields, ok.error());
+    if (auto ok = check_classic_limit(def, work_); !ok) return named(fields, ok.error());
     return emit(fields, metadata::DeclareQueue{std::move(def)});
   }
 
@@ -520,6 +527,7 @@ Result<void> read_policy(const Fields& fields, metadata::PolicyDef& def) {
   WARREN_TAKE(def.pattern, fields.text("pattern"));
   WARREN_TAKE(def.apply_to, fields.text("apply-to", "all"));
   WARREN_TAKE(def.priority, fields.integer("priority", 0));
+  WARREN_TAKE(def.limits_classic_queues, fields.boolean(kLimitsClassicQueuesField, false));
   const json::value* definition = fields.find("definition");
   if (definition == nullptr) return fields.wrong("field 'definition' is missing");
   const auto pairs = object_of_pairs(*definition);

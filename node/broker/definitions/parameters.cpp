@@ -5,6 +5,7 @@
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/federation_checks.h"
 #include "node/broker/definitions/without_effect.h"
+#include "node/broker/policies/classic_delivery_limit.h"
 #include "node/shovel/definition.h"
 
 #include <boost/json/serialize.hpp>
@@ -107,7 +108,9 @@ Result<metadata::Command> make_put_parameter(const metadata::Catalogue& catalogu
 
 Result<metadata::Command> put_parameter_command(const metadata::Catalogue& catalogue,
                                                 const ParameterDef& parameter) {
-  return make_put_parameter(catalogue, parameter, UnknownComponents::refuse);
+  auto command = make_put_parameter(catalogue, parameter, UnknownComponents::refuse);
+  if (auto* put = command ? std::get_if<metadata::PutPolicy>(&*command) : nullptr) mark_classic_limit(put->def, catalogue);
+  return command;
 }
 
 Result<metadata::Command> delete_parameter_command(const metadata::Catalogue& catalogue,

@@ -63,7 +63,7 @@ std::string line_about_queue_types(const metadata::PolicyDef& policy,
   std::vector<std::string> reasons;
   for (const metadata::QueueType type : kQueueTypes) {
     if (!targets_queues(policy, type)) continue;
-    const auto keys = unsupported_keys(definition, type);
+    const auto keys = unsupported_keys(definition, type, policy.limits_classic_queues);
     if (keys.empty()) return {};
     reasons.push_back(fmt::format("{} queues do not support {}", metadata::queue_type_name(type),
                                   fmt::join(keys, ", ")));

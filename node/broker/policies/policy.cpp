@@ -266,13 +266,13 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
       merged.word(queue_argument("x-dead-letter-strategy")) == "at-least-once" &&
       out.dead_letter_exchange &&
       (queue.type == QueueType::classic || out.overflow == Overflow::reject_publish);
+  const QueueArgument& limit_row = queue_argument("x-delivery-limit");
+  out.delivery_limit = merged.integer(limit_row);
   if (queue.type == QueueType::classic) {
     if (const auto priority = merged.integer(queue_argument("x-max-priority")))
       out.max_priority = static_cast<int>(std::clamp<std::int64_t>(*priority, 0, 255));
     return out;
   }
-  const QueueArgument& limit_row = queue_argument("x-delivery-limit");
-  out.delivery_limit = merged.integer(limit_row);
   constexpr std::int64_t kDeliveryLimitOfLevel4 = 20;
   if (queue.level >= metadata::CompatLevel::v4_2 &&
       !integer_argument(queue.arguments, limit_row.name) && !merged.policy_integer(limit_row))

@@ -241,17 +241,19 @@ Result<void> validate_policy(const metadata::PolicyDef& policy) {
   return {};
 }
 
-std::vector<std::string_view> unsupported_keys(const PolicyDefinition& definition, QueueType type) {
+std::vector<std::string_view> unsupported_keys(const PolicyDefinition& definition, QueueType type,
+                                               bool limits_classic_queues) {
+  const bool lacks_limit = type == QueueType::classic && !limits_classic_queues;
   std::vector<std::string_view> names;
   for (const auto& [name, unused] : definition)
     if (const PolicyKey* key = find_key({name.data(), name.size()});
-        key && !includes(key->types, type))
+        key && (!includes(key->types, type) || (lacks_limit && name == "delivery-limit")))
       names.emplace_back(name.data(), name.size());
   return names;
 }
 
-bool suits_queue_type(const PolicyDefinition& definition, QueueType type) {
-  return unsupported_keys(definition, type).empty();
+bool suits_queue_type(const PolicyDefinition& definition, QueueType type, bool limits_classic_queues) {
+  return unsupported_keys(definition, type, limits_classic_queues).empty();
 }
 
 bool targets_queues(const metadata::PolicyDef& policy, QueueType type) {

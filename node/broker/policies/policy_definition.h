@@ -27,11 +27,13 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
 Result<void> validate_policy(const metadata::PolicyDef& policy);
 
 /// False when the definition holds a key that queues of this type do not know: such a policy does
-/// not apply to them at all.
-bool suits_queue_type(const PolicyDefinition& definition, metadata::QueueType type);
+/// not apply to them at all. The last parameter is PolicyDef::limits_classic_queues.
+bool suits_queue_type(const PolicyDefinition& definition, metadata::QueueType type,
+                      bool limits_classic_queues = true);
 /// Those keys. The views point into the definition.
 std::vector<std::string_view> unsupported_keys(const PolicyDefinition& definition,
-                                               metadata::QueueType type);
+                                               metadata::QueueType type,
+                                               bool limits_classic_queues = true);
 
 inline constexpr metadata::QueueType kQueueTypes[] = {
     metadata::QueueType::classic, metadata::QueueType::quorum, metadata::QueueType::stream};

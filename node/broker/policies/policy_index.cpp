@@ -32,12 +32,14 @@ void report_passed_over(Logger& log, const metadata::PolicyDef& policy, std::str
                         metadata::QueueType type) {
   const auto definition = parse_policy_definition(policy.definition, policy.is_operator);
   if (!definition) return;
-  log.warning(LogArea::queue,
-              "{}policy '{}' in vhost '{}' matches queue '{}' and is not applied to it or to any "
-              "other {} queue: that type does not support {}",
-              policy.is_operator ? "operator " : "", policy.name, policy.vhost, queue,
-              metadata::queue_type_name(type),
-              fmt::join(unsupported_keys(*definition, type), ", "));
+  const auto keys = unsupported_keys(*definition, type, policy.limits_classic_queues);
+  log.warning(
+      LogArea::queue,
+      "{}policy '{}' in vhost '{}' matches queue '{}' and is not applied to it or to any "
+      "other {} queue: that type does not support {}{}",
+      policy.is_operator ? "operator " : "", policy.name, policy.vhost, queue,
+      metadata::queue_type_name(type), fmt::join(keys, ", "),
+      suits_queue_type(*definition, type) ? " until the policy is cleared and set again" : "");
 }
 
 }  // namespace
@@ -58,7 +60,8 @@ struct PolicyIndex::Table {
     for (const metadata::QueueType type : kQueueTypes) {
       const unsigned bit = bit_of_kind(static_cast<unsigned>(type));
       if (targets_queues(def, type)) entry.targets |= bit;
-      if (definition && !suits_queue_type(*definition, type)) entry.unsupported |= bit;
+      if (definition && !suits_queue_type(*definition, type, def.limits_classic_queues))
+        entry.unsupported |= bit;
     }
     if (targets_exchanges(def)) entry.targets |= bit_of_kind(kExchangeKind);
     std::string text = required_text(def.pattern);

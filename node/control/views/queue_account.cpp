@@ -67,11 +67,9 @@ std::string stall_text(const metadata::QueueDef& queue, const broker::QueueStats
           span_text(stall.lasted_ms), stalled_consumer(stall));
     case broker::Stall::returned_message:
       return fmt::format(
-          "message {} has been returned {} times and is redelivered again and again; {}, or pause "
-          "the queue and remove the message",
-          id_of(queue.uid, stall.position), stall.count,
-          queue.type == metadata::QueueType::quorum ? "set a delivery-limit"
-                                                    : "let the consumer reject it without requeue");
+          "message {} has been returned {} times and is redelivered again and again; set a "
+          "delivery-limit, or pause the queue and remove the message",
+          id_of(queue.uid, stall.position), stall.count);
   }
   return {};
 }

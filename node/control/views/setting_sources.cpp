@@ -107,8 +107,7 @@ json::object message_settings(metadata::QueueType type, const broker::QueueSetti
       settings.dead_letter_at_least_once ? "at-least-once" : "at-most-once";
   if (type == metadata::QueueType::classic)
     out["max-priority"] = setting_or_null(settings.max_priority);
-  else
-    out["delivery-limit"] = setting_or_null(settings.delivery_limit);
+  out["delivery-limit"] = setting_or_null(settings.delivery_limit);
   out["single-active-consumer"] = settings.single_active;
   out["message-deduplication"] = settings.deduplicates;
   out["deduplication-window"] = nullptr;

@@ -13,6 +13,7 @@
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/imported_level.h"
 #include "node/broker/definitions/json_values.h"
+#include "node/broker/policies/classic_delivery_limit.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/migration/definitions/binding_arguments.h"
 
@@ -218,11 +219,16 @@ std::string import_text(std::vector<Definition> definitions, const Estate& estat
       row["arguments"] = std::move(arguments);
     }
   }
-  return json::serialize(document_of(definitions));
+  json::object document = document_of(definitions);
+  // The classic queues of RabbitMQ ignore a policy with a delivery limit.
+  if (document.contains("policies") || document.contains("parameters"))
+    document[broker::kLimitsClassicQueuesField] = false;
+  return json::serialize(document);
 }
 
 std::string export_text(Definition definition) {
   definition.value.erase("compat_level");
+  definition.value.erase(broker::kLimitsClassicQueuesField);
   definition.value.erase(metadata::kObeysGroupingField);
   definition.value.erase(metadata::kHashAlgorithmField);
   definition.value.erase(metadata::kRankField);

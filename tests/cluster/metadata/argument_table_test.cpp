@@ -30,8 +30,8 @@ TEST(ArgumentTable, what_a_redeclaration_compares) {
       testing::ElementsAre("x-expires", "x-message-ttl", "x-dead-letter-exchange",
                            "x-dead-letter-routing-key", "x-max-length", "x-max-length-bytes",
                            "x-max-priority", "x-overflow", "x-queue-mode", "x-queue-version",
-                           "x-single-active-consumer", "x-queue-type", "x-queue-master-locator",
-                           "x-group-by", "x-group-window", "x-replicas"));
+                           "x-single-active-consumer", "x-queue-type", "x-delivery-limit",
+                           "x-queue-master-locator", "x-group-by", "x-group-window", "x-replicas"));
   EXPECT_THAT(
       compared_on(QueueType::quorum),
       testing::ElementsAre("x-expires", "x-message-ttl", "x-dead-letter-exchange",

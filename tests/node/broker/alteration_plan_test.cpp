@@ -149,7 +149,7 @@ TEST_F(AlterationPlanTest, AProtectedQueueRefusesRisksAndKeepsItsProtection) {
 TEST_F(AlterationPlanTest, InvalidRequestsAreRefusedWithAnotherWay) {
   for (const char* members : {R"("x-queue-type":"stream")", R"("x-queue-type":"fast")",
                               R"("x-queue-type":1)", R"("x-message-ttl":-1)", R"("message-ttl":1)",
-                              R"("x-delivery-limit":1)", R"("x-warren-inert":true)",
+                              R"("x-max-age":"1h")", R"("x-warren-inert":true)",
                               R"("x-dead-letter-routing-key":"k")", R"("x-group-by":"colour")"}) {
     const AlterationPlan refusal = plan({.set = parsed(members), .force = true});
     EXPECT_EQ(refusal.verdict, Verdict::refused) << members;

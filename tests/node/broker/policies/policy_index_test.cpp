@@ -144,10 +144,12 @@ TEST_F(PolicyIndexTest, the_log_hears_once_of_a_policy_that_is_passed_over) {
   EXPECT_EQ(chosen("b"), "");
   EXPECT_EQ(chosen("c"), "");
   EXPECT_EQ(chosen("b", metadata::QueueType::quorum), "limit");
-  EXPECT_EQ(log_.lines,
-            std::vector<std::string>{
-                "policy 'limit' in vhost '/' matches queue 'b' and is not applied to it "
-                "or to any other classic queue: that type does not support delivery-limit"});
+  EXPECT_EQ(
+      log_.lines,
+      std::vector<std::string>{
+          "policy 'limit' in vhost '/' matches queue 'b' and is not applied to it "
+          "or to any other classic queue: that type does not support delivery-limit until the "
+          "policy is cleared and set again"});
 }
 
 TEST_F(PolicyIndexTest, one_object_has_a_limit_of_size) {

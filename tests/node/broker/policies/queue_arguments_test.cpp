@@ -62,6 +62,7 @@ TEST(QueueArguments, QUE09_to_QUE29_every_type_and_value) {
     // Classic queues take this argument here, so its value is checked as for a quorum queue.
     if (line.starts_with("classic x-dead-letter-strategy=-1 "))
       expected = "invalid arg 'x-dead-letter-strategy' for queue 'q' in vhost '/': {unacceptable_type,signedint}";
+    if (line.starts_with("classic x-delivery-limit=-1 ")) expected = "OK";
     QueueDef def = durable(QueueType::classic);
     if (argument != "x-queue-type") def.arguments.set("x-queue-type", type);
     if (argument == "x-dead-letter-routing-key" && type != "stream")
