@@ -69,6 +69,10 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} queues are stuck ({{ $labels.cause }}): rabbitmqctl list_queues name stuck_reason says why"}
+      - alert: MessagesGivenUp
+        expr: sum by (instance) (increase(rabbitmq_global_messages_dead_lettered_delivery_limit_total{dead_letter_strategy="disabled"}[1h])) > 0
+        labels: {severity: warning}
+        annotations: {summary: "a delivery limit has dropped messages on {{ $labels.instance }}: rabbitmqctl list_events --kind messages_given_up names the queues"}
       - alert: OldMessages
         expr: max by (instance) (warren_oldest_message_age_seconds) > 3600
         labels: {severity: warning}

@@ -359,8 +359,8 @@ def test_DLX_09_deaths_are_counted(env):
             for reason, kind, strategy, value in line.findall(answer.read().decode()):
                 found[f"{kind} {strategy}"][reason] = int(float(value))
         return found
-    wanted = {"classic at_most_once": {"expired": 3, "maxlen": 2, "rejected": 1},
-              "classic disabled": {"expired": 5, "maxlen": 4, "rejected": 1},
+    wanted = {"classic at_most_once": {"expired": 3, "maxlen": 2, "rejected": 1, "delivery_limit": 0},
+              "classic disabled": {"expired": 5, "maxlen": 4, "rejected": 1, "delivery_limit": 0},
               "quorum at_most_once": {"expired": 3, "maxlen": 2, "rejected": 1, "delivery_limit": 1},
               "quorum disabled": {"expired": 5, "maxlen": 4, "rejected": 1, "delivery_limit": 1},
               "quorum at_least_once": {"expired": 7, "rejected": 1, "delivery_limit": 1, "confirmed": 1}}

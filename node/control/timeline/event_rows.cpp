@@ -50,6 +50,8 @@ constexpr auto kEventSentences = std::to_array<EventSentence>({
     {"copy_added", "", "{to} gets a copy of {queue}"},
     {"copy_removed", "", "{from} gives up its copy of {queue}"},
     {"copy_moved", "", "A copy of {queue} moves from {from} to {to}"},
+    {"messages_given_up", "",
+     "The delivery limit of {queue} has dropped {messages}, for lack of a dead letter exchange"},
 });
 
 std::string event_span_text(Millis span) {
@@ -114,6 +116,9 @@ std::string timeline_sentence(const json::object& row) {
                                                    text_in(row, "vhost"))));
     values.push_back(fmt::arg("lasted", event_span_text(integer_in(details, "lasted_ms"))));
     values.push_back(fmt::arg("pause", event_span_text(integer_in(details, "unavailable_ms"))));
+    const std::int64_t count = integer_in(details, "count");
+    values.push_back(
+        fmt::arg("messages", fmt::format("{} {}", count, count == 1 ? "message" : "messages")));
     return printable(fmt::vformat(sentence.form, values));
   }
   return printable(fmt::format("{} on {}", kind, text_in(row, "node")));  // from a later release

@@ -76,6 +76,8 @@ constexpr auto kProblemWords = std::to_array<ProblemWords>({
     {"link_slow", "node", "", "links are slow"},
     {"too_few_discs", "queue", "% has too few copies", "queues refuse messages for lack of copies"},
     {"dead_letters_dropped", "queue", "% loses its dead letters", "queues lose their dead letters"},
+    {"messages_given_up", "queue", "% drops messages at its delivery limit",
+     "queues drop messages at their delivery limits"},
     {"dead_letters_kept", "queue", "% cannot deliver its dead letters",
      "queues cannot deliver their dead letters"},
     {"copy_out_of_service", "queue", "% has a failed copy", "copies of queues have failed"},

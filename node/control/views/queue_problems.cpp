@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -18,6 +19,7 @@
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 #include "node/stats/key_reasons.h"
+#include "node/stats/queue_reasons.h"
 #include "node/stats/sampler.h"
 
 namespace warren::server {
@@ -171,10 +173,22 @@ class QueueProblemWalk {
                        cause));
   }
 
+  /// Requires: the queue has no dead letter exchange.
+  void check_given_up(const metadata::QueueDef& def, const broker::QueueStats& stats) {
+    constexpr Millis kReportedForMs = 3'600'000;
+    const Millis age_ms = std::max<Millis>(0, call_.broker().wall_ms() - stats.given_up_ms);
+    if (stats.given_up_ms == 0 || age_ms > kReportedForMs) return;
+    report(def, "messages_given_up",
+           fmt::format("it has dropped {}, the last one {} ago; a dead letter exchange would keep "
+                       "them",
+                       stats.account.discarded[broker::DeathReason::delivery_limit],
+                       span_text(age_ms)));
+  }
+
   void check_dead_letters(const metadata::QueueDef& def, broker::Queue& queue,
                           const broker::QueueStats& stats) {
     const broker::QueueSettings& settings = queue.settings();
-    if (!settings.dead_letter_exchange) return;
+    if (!settings.dead_letter_exchange) return check_given_up(def, stats);
     const bool keeps = broker::ServedContents::has_refused_dead_letters(queue);
     const bool may_have_dropped =
         !settings.dead_letter_at_least_once && stats.counters.dead_lettered.sum() != 0;

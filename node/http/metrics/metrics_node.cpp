@@ -60,7 +60,6 @@ void put_dead_letters(MetricsText& text, const std::array<broker::QueueCounters,
   const auto dead = [&](std::string_view name, const char* help, DeathReason reason) {
     family(name, help);
     for (const std::size_t type : {kClassic, kQuorum}) {
-      if (type == kClassic && reason == DeathReason::delivery_limit) continue;
       const auto& all = by_type[type];
       // RabbitMQ has no such series for classic queues, so they appear only once they are above
       // zero.
