@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "tests/simulation/combined/access_draw.h"
 #include "tests/simulation/combined/checker/evidence.h"
+#include "tests/simulation/combined/crash_draw.h"
 #include "tests/simulation/combined/feature_draw.h"
 #include "tests/simulation/combined/load_draw.h"
 #include "tests/simulation/combined/neutral_settings.h"
@@ -168,6 +169,7 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   if (queue.has_priorities) text += ", priorities";
   if (queue.retention != Queue::Retention::none) text += ", retention";
   if (queue.has_consumer_timeout) text += ", a consumer timeout";
+  if (queue.has_crashing_workers) text += ", crashing workers";
   if (queue.retry_delay != 0) text += ", delayed retries";
   if (queue.deduplication_window != 0)
     text += fmt::format(", a deduplication window of {}", time_text(queue.deduplication_window));
@@ -251,6 +253,7 @@ Plan draw_plan(Prng& prng) {
   draw_operators_work(prng, plan);
   draw_access(prng, plan);
   draw_load(prng, plan);
+  draw_crashes(prng, plan);
   return plan;
 }
 

@@ -46,6 +46,8 @@ struct WorkerPlan {
   bool uses_transactions{false};  ///< It commits results together with its answers.
   Access access{Access::amqp};
   std::uint64_t jobs_per_failure{8};
+  bool crashes{false};      ///< It vanishes at each poisonous message, and fails at no other.
+  Micros answer_period{0};  ///< A crashing worker acknowledges at this interval, or else at once.
   bool deletes_letter_exchange{false};  ///< It sometimes does so right behind a rejection.
 };
 

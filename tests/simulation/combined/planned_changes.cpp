@@ -12,7 +12,7 @@ metadata::Command policy_command(const Queue& queue, const boost::json::object& 
   if (definition.empty()) return metadata::DeletePolicy{"/", queue.name, is_operator};
   return metadata::PutPolicy{{"/", queue.name, "^" + queue.name + "$",
                               is_operator ? "queues" : "all", boost::json::serialize(definition), 0,
-                              is_operator}};
+                              is_operator, queue.has_crashing_workers}};
 }
 
 PlannedChanges::PlannedChanges(Site& site, Scene& scene, const Plan& plan)

@@ -11,7 +11,7 @@ void add_limit_arguments(boost::json::object& arguments, Queue::Limit limit) {
   if (limit == time_to_live) arguments["x-message-ttl"] = kTimeToLive / 1'000;
   if (limit == length || limit == refusal) arguments["x-max-length"] = 10;
   if (limit == refusal) arguments["x-overflow"] = "reject-publish";
-  if (limit == delivery_count) arguments["x-delivery-limit"] = 1;
+  if (limit == delivery_count) arguments["x-delivery-limit"] = kDeliveryLimit;
 }
 
 void add_retention_arguments(boost::json::object& arguments, Queue::Retention retention) {

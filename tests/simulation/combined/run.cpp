@@ -32,6 +32,7 @@ auto publisher_factory(const PublisherPlan& plan) {
 }
 
 auto worker_factory(const WorkerPlan& plan) {
+  if (plan.crashes) return make_crashing_worker;
   if (plan.access == Access::stomp) return make_stomp_worker;
   if (plan.access == Access::stream_protocol) return make_stream_reader;
   return plan.uses_amqp10 ? make_amqp10_worker : make_worker;

@@ -25,6 +25,7 @@ void check_order(const Evidence& evidence, Verdict& verdict);
 void check_service(const Evidence& evidence, Verdict& verdict);
 void check_alterations(const Evidence& evidence, Verdict& verdict);
 void check_limits(const Evidence& evidence, Verdict& verdict);
+void check_crashes(const Evidence& evidence, Verdict& verdict);
 void check_backups(const Evidence& evidence, Verdict& verdict);
 void check_tenures(const Evidence& evidence, Verdict& verdict);
 void check_commits(const Evidence& evidence, Verdict& verdict);
@@ -77,6 +78,7 @@ inline Verdict check(const History& recorded) {
         check_limits, check_tenures, check_backups, check_commits, check_dead_letters_are_final,
         check_windows, check_alarms, check_named_publishers, check_pauses, check_observations})
     rule(evidence, verdict);
+  check_crashes(evidence, verdict);
   return verdict;
 }
 

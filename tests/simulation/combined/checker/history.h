@@ -37,6 +37,11 @@ using MessageId = std::size_t;
 using ConnectionId = std::size_t;
 using CommitId = std::size_t;
 
+/// The limit of a queue with Queue::Limit::delivery_count.
+inline constexpr std::size_t kDeliveryLimit = 1;
+/// Whether the message crashes the workers of a queue with Queue::has_crashing_workers.
+constexpr bool is_poisonous(MessageId message) { return message % 29 == 7; }
+
 struct Span {
   Micros begin{0}, end{kNever};
 
@@ -68,6 +73,7 @@ struct Queue {
   Micros deduplication_window{0};
   Retention retention{Retention::none};  ///< of a stream
   bool has_consumer_timeout{false};
+  bool has_crashing_workers{false};
   /// This queue also gets the dead letters whose keys are even.
   std::optional<QueueId> letter_queue_of_even_keys{};
   std::optional<QueueId> shovelled_to{};

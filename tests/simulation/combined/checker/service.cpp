@@ -1,6 +1,7 @@
 // A cluster without faults keeps its workers busy and confirms its publishes, also while queues
 // move.
 #include <algorithm>
+#include <iterator>
 
 #include "tests/simulation/combined/checker/checker.h"
 
@@ -56,10 +57,20 @@ bool was_passed_over(const Evidence& evidence, ConnectionId worker, const Delive
          possibly_with_worker < std::min(enough, surely_with_receiver);
 }
 
+/// The times at which a worker may have had a suspect on trial, for which other suspects wait.
+std::vector<Span> trial_times(const Evidence& evidence, QueueId queue) {
+  std::vector<Span> times;
+  if (evidence.history.queues[queue].limit != Queue::Limit::delivery_count) return times;
+  for (const Delivery* delivery : evidence.deliveries(queue))
+    if (delivery->is_redelivered) times.push_back({delivery->at, evidence.settled_at(*delivery)});
+  return times;
+}
+
 /// The times at which a pace may have kept the queue from delivering, ordered by their beginnings.
 std::vector<Span> paced_times(const Evidence& evidence, QueueId queue) {
   constexpr Micros kSettlement = 200'000;  // from a worker's answer until its place is free
   std::vector<Span> times = paused_times(evidence, queue);
+  std::ranges::copy(trial_times(evidence, queue), std::back_inserter(times));
   const Deliveries& deliveries = evidence.deliveries(queue);
   for (const auto& [limits, possible, certain] : evidence.limit_periods(queue)) {
     if (limits.max_unacked == 0 && limits.deliveries_per_second == 0) continue;
@@ -148,7 +159,9 @@ void check_poll(const Evidence& evidence, const EmptyPoll& poll, Verdict& verdic
   };
   if (evidence.history.queues[poll.queue].has_message_groups || !evidence.is_calm(around) ||
       evidence.dead_letter_source(poll.queue) || evidence.restored_backup(poll.queue) != nullptr ||
-      std::ranges::any_of(evidence.limit_periods(poll.queue), is_paced))
+      std::ranges::any_of(evidence.limit_periods(poll.queue), is_paced) ||
+      std::ranges::any_of(trial_times(evidence, poll.queue),
+                          [around](Span trial) { return trial.overlaps(around); }))
     return;
   for (const Delivery* delivery : evidence.deliveries(poll.queue)) {
     const Message& message = evidence.history.messages[delivery->message];

@@ -18,6 +18,8 @@ std::unique_ptr<Client> make_publisher(Scene& scene, const Flow& flow, const Pub
 std::unique_ptr<Client> make_committing_publisher(Scene& scene, const Flow& flow);
 /// Does one job at a time, and keeps further deliveries in a buffer.
 std::unique_ptr<Client> make_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
+/// Vanishes when it comes to a poisonous message, and may acknowledge the others by a timer.
+std::unique_ptr<Client> make_crashing_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
 std::unique_ptr<Client> make_amqp10_publisher(Scene& scene, const Flow& flow,
                                               const PublisherPlan& plan);
 std::unique_ptr<Client> make_amqp10_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
