@@ -99,6 +99,10 @@ def run_through_faults(bed, count):
     print(f"WARREN_SEED={seed} repeats these faults", flush=True)
     chance, application = random.Random(seed), Application(bed)
     bed.await_copies("n1")
+    hopeless = wire(bed, "n1")
+    hopeless.confirm()
+    hopeless.publish_confirmed("", "jobs", b"", {"delivery_mode": 2})
+    hopeless.conn.shut()
     bed.delay(3)  # Each client then spends most of its time waiting for a confirm or a commit.
     application.await_progress("n1")
     for fault in itertools.islice(itertools.cycle((kill, cut, stall)), count):
@@ -109,10 +113,9 @@ def run_through_faults(bed, count):
         fault(bed, victim, chance)
         application.await_progress(next(name for name in ALL if name != victim))
     jobs = application.finish()
-    # A job can move between `jobs` and `retry` while they are listed, so the results are counted first.
     until(lambda: column(bed, "n1", "messages")["results"] >= len(jobs), f"{len(jobs)} results",
           last=lambda: column(bed, "n1", "messages"))
-    await_lengths(bed, "n1", jobs=0, retry=0)
+    await_lengths(bed, "n1", jobs=0, failed=1)
     each_once(bed.drain("n1", "results"), [job.upper() for job in jobs], f"the results of seed {seed}")
 
 
