@@ -33,6 +33,25 @@ def test_only_the_message_that_crashes_its_worker_is_given_up(env, arg):
 
 
 @case(**OURS)
+def test_a_worker_of_two_queues_loses_no_job_of_the_other_one(env):
+    limited = {**QUORUM, **DEAD, "x-delivery-limit": 12}
+    node, ch = begin(env, "4.2", dead={}, q=limited, other=limited)
+    fill(ch, "q", ["poison", "a"])
+    fill(ch, "other", "bc")
+    done = set()
+    while len(done) < 3:
+        worker = channel_to(env, node)
+        for queue in ("q", "other"):
+            worker.consume(queue)
+        while len(done) < 3 and (job := worker.delivery()).body != b"poison":
+            done.add(job.body)
+            worker.ack(job.delivery_tag)
+            worker.sync()
+        worker.conn.shut()
+    eq(set(bodies(drain(ch, "dead"))) - {"poison"}, set())
+
+
+@case(**OURS)
 def test_the_end_of_a_link_with_several_messages_counts_against_none(env):
     node, ch = begin(env, "4.2", q={**QUORUM, "x-delivery-limit": 0})
     fill(ch, "q", "ab")

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <memory>
 
+#include "base/prng.h"
 #include "node/queues/queue/dispatcher.h"
 #include "node/queues/queue/keys/message_groups.h"
 #include "node/queues/queue/returns/blame.h"
@@ -29,6 +30,15 @@ bool is_suspect(const QueueState& state, Position p, std::uint32_t further = 0) 
   const auto& limit = state.settings->delivery_limit;
   return limit && blame_at(state, p).suspicions + further >=
                       std::clamp<std::int64_t>(*limit / 10, 1, Blame::kSuspicionsMax);
+}
+
+/// The time for which a new consumer waits for a suspect that has failed before. A process may
+/// consume from several queues, whose suspects would otherwise arrive and fail together each time.
+Millis retrial_offset_ms(const QueueState& state, Position p) {
+  constexpr std::uint64_t kLongestOffsetMs = 250;
+  const std::uint64_t failures = blame_at(state, p).failures;
+  Prng draw(Prng(state.queue.def().uid).next() + (p << 20U) + failures);
+  return failures == 0 ? 0 : static_cast<Millis>(draw.below(kLongestOffsetMs));
 }
 
 /// Visits the holders of one connection. The search covers only the neighbours, which have
@@ -123,14 +133,18 @@ bool SuspectTrials::screen(const Holder& holder, Position p) {
   const Millis now = state_.host.steady_ms();
   Client& client = clients_.try_emplace(key, Client{.waits_since = now}).first->second;
   const Load load = load_of(holder, key);
+  const auto waits_until = [this, now](Millis due) {
+    if (now < due) due_ = std::min(due_, due);
+    return now < due;
+  };
   if (load.held == 0) {
+    if (is_suspected && holder.consumer != nullptr && client.lone_until == 0 &&
+        waits_until(client.waits_since + retrial_offset_ms(state_, p)))
+      return false;
     begin_round(client, false);
   } else if (!fits_round(client, p, is_suspected)) {
-    const Millis due = std::max(client.waits_since, load.idle_since) + patience_with(client);
-    if (now < due) {
-      due_ = std::min(due_, due);
+    if (waits_until(std::max(client.waits_since, load.idle_since) + patience_with(client)))
       return false;
-    }
     // A prime suspect that has been alone for so long is not the cause.
     if (is_prime_ahead_ && client.primes != 0 && !client.holds_earlier) {
       is_prime_ahead_ = false;

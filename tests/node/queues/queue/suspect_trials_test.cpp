@@ -110,7 +110,7 @@ TEST_F(SuspectTrialsTest, APromptWorkerLosesOnlyThePoisonAndKeepsTheOrder) {
         const Outcome outcome = work_off({}, {7});
         EXPECT_EQ(outcome.crashes, crashes);
         EXPECT_TRUE(std::ranges::is_sorted(outcome.acknowledged));
-        EXPECT_LT(outcome.lasted_ms, 2'000);
+        EXPECT_LT(outcome.lasted_ms, 6'000);
       }
 }
 
