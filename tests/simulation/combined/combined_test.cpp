@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <numeric>
 #include <sstream>
@@ -48,13 +49,27 @@ bool is_wanted(const Plan& plan) {
   return true;
 }
 
-constexpr std::uint64_t kSeedsOfShortRun = 20, kSeedsOfFullRun = 295, kOperatedSeeds = 10;
+constexpr std::uint64_t kSeedsOfShortRun = 20, kSeedsOfFullRun = 280, kOperatedSeeds = 10;
+
+using DrawOfSeed = std::function<Plan(Prng&, std::uint64_t seed)>;
+
+Plan draw_ordinary_seed(Prng& prng, std::uint64_t /*seed*/) { return draw_plan(prng); }
+
+Plan draw_operated_seed(Prng& prng, std::uint64_t seed) {
+  return draw_operated_plan(prng, seed, chosen_switches());
+}
+
+std::vector<std::uint64_t> seeds_behind(std::uint64_t done, std::uint64_t last) {
+  std::vector<std::uint64_t> seeds(last - std::min(last, done));
+  std::iota(seeds.begin(), seeds.end(), done + 1);
+  return seeds;
+}
 
 void check_seeds(const std::vector<std::uint64_t>& seeds,
-                 const std::function<Plan(Prng&)>& draw = draw_plan) {
+                 const DrawOfSeed& draw = draw_ordinary_seed) {
   std::map<std::string, std::size_t> totals;
   const sites::SeedRun check = [&](World& world, std::uint64_t seed) {
-    const Plan plan = draw(world.prng);
+    const Plan plan = draw(world.prng, seed);
     if (!is_wanted(plan)) return;
     ++totals["all runs"];
     const Outcome outcome = run_plan(world, plan);
@@ -89,15 +104,16 @@ void check_seeds(const std::vector<std::uint64_t>& seeds,
 TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) { check_seeds(test_seeds(kSeedsOfShortRun)); }
 
 TEST(CombinedSimulation, TheFurtherSeedsOfTheFullRunKeepTheGuarantees) {
-  std::vector<std::uint64_t> seeds(kSeedsOfFullRun - kSeedsOfShortRun);
-  std::iota(seeds.begin(), seeds.end(), kSeedsOfShortRun + 1);
-  check_seeds(seeds);
+  check_seeds(seeds_behind(kSeedsOfShortRun, kSeedsOfFullRun));
   report_probes("node/");
 }
 
 TEST(CombinedSimulation, EachSeedWithAnOperatorKeepsTheLaw) {
-  check_seeds(test_seeds(kOperatedSeeds),
-              [](Prng& prng) { return draw_operated_plan(prng, chosen_switches()); });
+  check_seeds(test_seeds(kOperatedSeeds), draw_operated_seed);
+}
+
+TEST(CombinedSimulation, TheFurtherSeedsWithAnOperatorDrawTheRemainingSwitches) {
+  check_seeds(seeds_behind(kOperatedSeeds, seeds_for_all(chosen_switches())), draw_operated_seed);
 }
 
 TEST(CombinedSimulation, AQueueThatIsTakenOutOfServiceFailsTheRun) {

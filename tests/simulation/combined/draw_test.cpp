@@ -339,7 +339,17 @@ void add_drawn_methods(const Plan& plan, RowNames& drawn) {
   for (const Flow& flow : plan.flows) {
     add_if(flow.has_delay_operator,
            {"cancel_delayed_messages", "release_delayed_messages", "delayed_batch"});
+    const auto has_chore = [&flow](Chore chore) {
+      return std::ranges::count(flow.chores, chore) != 0;
+    };
+    add_if(has_chore(Chore::change_level), {"set_compat_level"});
+    add_if(has_chore(Chore::trace), {"trace_on", "trace_off"});
+    add_if(has_chore(Chore::change_retention), {"set_stream_retention_policy"});
+    add_if(has_chore(Chore::delete_shovel), {"delete_shovel", "clear_parameter"});
+    add_if(has_chore(Chore::restart_shovel), {"restart_shovel"});
+    add_if(has_chore(Chore::activate), {"activate_queue"});
     for (const QueuePlan& queue : flow.queues) {
+      add_if(queue.returns != QueuePlan::Return::declared, {"import_definitions"});
       add_if(std::ranges::count(queue.requests, Request::Kind::purge) != 0, {"purge_queue"});
       add_if(std::ranges::count(queue.requests, Request::Kind::delete_queue) != 0,
              {"delete_queue"});
@@ -384,11 +394,11 @@ RowReasons reasons_of_undrawn_methods() {
       {"It needs two clusters, as in the worlds of the standby and the migration.",
        "migrate standby_credential standby_follow standby_promote standby_switchover "
        "standby_detach restart_federation_link"},
-      {"It changes messages or their routes, but no operator of a run uses it yet.",
-       "delete_vhost clear_parameter delete_shovel restart_shovel activate_queue "
-       "import_definitions set_compat_level set_stream_retention_policy add_super_stream "
-       "delete_super_stream reset_offset delete_mqtt_session "
-       "clear_retained_messages load_mqtt_state trace_on trace_off"}};
+      {"All clients of a run share one virtual host, whose deletion would explain any loss.",
+       "delete_vhost"},
+      {"It needs clients of MQTT or of the stream protocol, which an operated run lacks.",
+       "add_super_stream delete_super_stream reset_offset delete_mqtt_session "
+       "clear_retained_messages load_mqtt_state"}};
   RowReasons reasons;
   for (const auto& [reason, methods] : groups) {
     std::istringstream names(methods);
@@ -397,14 +407,26 @@ RowReasons reasons_of_undrawn_methods() {
   return reasons;
 }
 
+TEST_F(DrawTest, TheOperatedSeedsOfTheFullRunDrawEachSwitchThatIsOn) {
+  const std::vector<Switch> switches = default_switches();
+  RowNames rows, drawn;
+  for (const Switch& row : switches) rows.insert(row.name());
+  Prng prng(1);
+  for (std::uint64_t seed = 1; seed <= seeds_for_all(switches); ++seed) {
+    const Plan plan = draw_operated_plan(prng, seed, switches);
+    for (const Flow& flow : plan.flows) drawn.insert(flow.switches.front());
+  }
+  expect_drawn_or_excused(rows, drawn);
+}
+
 TEST_F(DrawTest, EachControlMethodThatChangesSomethingIsDrawn) {
   RowNames rows, drawn;
   for (const auto& [name, method] : server::admin_methods())
     if (method.effect != server::Effect::reads) rows.insert(name);
   for_each_plan([&drawn](const Plan& plan) { add_drawn_methods(plan, drawn); });
   Prng prng(1);
-  for (std::uint64_t n = 0; n < kSeeds; ++n)
-    add_drawn_methods(draw_operated_plan(prng, default_switches()), drawn);
+  for (std::uint64_t seed = 1; seed <= seeds_for_all(default_switches()); ++seed)
+    add_drawn_methods(draw_operated_plan(prng, seed, default_switches()), drawn);
   expect_drawn_or_excused(rows, drawn, reasons_of_undrawn_methods());
 }
 

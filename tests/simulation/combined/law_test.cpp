@@ -147,6 +147,23 @@ TEST_F(LawTest, TheInputOfADepartedPublisherOutlastsAnAlarmWhileItsNodeHasRoom) 
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(LawTest, OnlyAnOutageOfItsOwnQueueMayDelayADeclaration) {
+  history.declarations = {{0, 1, {10 * kSecond, 15 * kSecond}}};
+  history.outages = {{1, {5 * kSecond, 15 * kSecond}}};
+  EXPECT_EQ(broken(), "declaration-succeeds");
+  history.outages[0].queue = 0;
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(LawTest, ACalmClusterAnswersABulkCommitInTwoSeconds) {
+  publish(5);
+  deliver(0, 6);
+  history.commits = {{0, 2 * kSecond, 5 * kSecond, {}, std::vector<MessageId>(kBulkResults)}};
+  EXPECT_EQ(broken(), "commit-takes-few-syncs");
+  history.commits[0].sent_at = 4 * kSecond;
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(LawTest, ABackupOfAFlowHasAMessageInOneOfItsQueues) {
   queue().shovelled_to = 1;
   publish(5);

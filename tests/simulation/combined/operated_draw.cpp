@@ -40,6 +40,10 @@ class OperatedFlowDraw {
       case Act::delete_empty_target: return add_deletions_if_empty();
       case Act::delete_exchange: return add_exchange_deletions();
       case Act::fail: any_queue().failure = QueuePlan::Failure::retried; return;
+      case Act::change_level: return add_changes_of_level();
+      case Act::trace: return flow().chores.push_back(Chore::trace);
+      case Act::delete_shovel: return flow().chores.push_back(Chore::delete_shovel);
+      case Act::restart_shovel: return flow().chores.push_back(Chore::restart_shovel);
       case Act::back_up: return add_backups();
       case Act::rescue_source: return add_rescues(source());
       case Act::rescue_target: return add_rescues(target());
@@ -51,6 +55,12 @@ class OperatedFlowDraw {
       case Act::stream_source: return make_stream(source(), Fault::Kind::stop);
       case Act::stream_target: return make_stream(target(), Fault::Kind::crash);
       case Act::waiting_bind: return add_waiting_binds();
+      case Act::import_target: return add_imports_with_binary_bindings();
+      case Act::inert_source: return add_inert_imports();
+      case Act::change_retention: return add_changes_of_retention();
+      case Act::large_letter: return add_large_letter();
+      case Act::two_priorities: return add_bulk_commits();
+      case Act::auto_delete_source: return make_jobs_auto_delete();
     }
   }
 
@@ -58,6 +68,9 @@ class OperatedFlowDraw {
   Flow& flow() { return plan_.flows.back(); }
   QueuePlan& source() { return flow().queues.front(); }
   QueuePlan& target() { return flow().queues.back(); }
+  QueuePlan& target_of_results() {
+    return *std::ranges::find(flow().queues, flow().result_queues.front(), &QueuePlan::id);
+  }
   QueuePlan& any_queue() { return flow().queues[prng_.below(flow().queues.size())]; }
   Queue& queue(const QueuePlan& settings) { return plan_.queues[settings.id]; }
 
@@ -182,7 +195,59 @@ class OperatedFlowDraw {
     PublisherPlan& publisher = flow().publishers.front();
     publisher.wants_confirms = false;
     publisher.closes_at_once = publisher.binds_without_waiting = true;
-    add_fault(Fault::Kind::isolation);
+    add_fault(pick(prng_, {Fault::Kind::isolation, Fault::Kind::isolation, Fault::Kind::alarm}));
+  }
+
+  /// The queues then get the arguments that they need at any level.
+  void add_changes_of_level() {
+    plan_.level = metadata::kNewestLevel;
+    flow().chores.push_back(Chore::change_level);
+  }
+
+  void add_imports_with_binary_bindings() {
+    flow().exchange_type = "headers";
+    flow().has_binary_headers = true;
+    add_request(target(), Request::Kind::delete_queue);
+    target().returns = QueuePlan::Return::imported;
+  }
+
+  void add_inert_imports() {
+    add_request(source(), Request::Kind::delete_queue);
+    source().returns = QueuePlan::Return::imported_inert;
+    flow().chores.push_back(Chore::activate);
+  }
+
+  void add_changes_of_retention() {
+    make_stream(target(), Fault::Kind::crash);
+    flow().chores.push_back(Chore::change_retention);
+  }
+
+  void add_large_letter() {
+    queue(source()).type = Queue::Type::classic;
+    queue(target()).type = Queue::Type::quorum;
+    flow().publishers.front().sends_oversized_message = true;
+  }
+
+  /// The time of a commit then shows the number of its syncs.
+  void add_bulk_commits() {
+    flow().has_bulk_commits = true;
+    flow().has_large_commits = false;
+    Queue& results = queue(target_of_results());
+    results = {.name = results.name, .type = Queue::Type::classic};
+    results.has_priorities = prng_.chance(1, 2);
+    plan_.bounds_seed = 0;
+    plan_.full_turn = 0;
+    plan_.sync_time = 10'000;
+  }
+
+  /// The only worker leaves behind a commit that waits for its target, and declares its queue
+  /// again.
+  void make_jobs_auto_delete() {
+    queue(source()).type = Queue::Type::classic;
+    queue(source()).lifetime = Queue::Lifetime::auto_delete;
+    source().workers = {
+        {.job_time = kSecond / 4, .closes_at_once = true, .uses_transactions = true}};
+    target_of_results().failure = QueuePlan::Failure::retried;
   }
 
   Prng& prng_;
@@ -190,8 +255,8 @@ class OperatedFlowDraw {
   const Way way_;
 };
 
-void add_operated_flow(Prng& prng, Plan& plan, const std::vector<Switch>& switches) {
-  const Switch first = pick(prng, switches);
+void add_operated_flow(Prng& prng, Plan& plan, const Switch& first,
+                       const std::vector<Switch>& switches) {
   OperatedFlowDraw flow(prng, plan, first.way);
   flow.add(first);
   std::vector<Switch> others = switches;
@@ -203,7 +268,11 @@ void add_operated_flow(Prng& prng, Plan& plan, const std::vector<Switch>& switch
 
 }  // namespace
 
-Plan draw_operated_plan(Prng& prng, const std::vector<Switch>& switches) {
+std::uint64_t seeds_for_all(const std::vector<Switch>& switches) {
+  return (switches.size() + 1) / 2;
+}
+
+Plan draw_operated_plan(Prng& prng, std::uint64_t seed, const std::vector<Switch>& switches) {
   using enum Fault::Kind;
   Plan plan;
   plan.is_operated = true;
@@ -217,7 +286,10 @@ Plan draw_operated_plan(Prng& prng, const std::vector<Switch>& switches) {
   if (prng.chance(1, 2)) plan.bounds_seed = prng.next();
   if (plan.bounds_seed != 0 && prng.chance(2, 3)) plan.full_turn = 1'000;
   plan.sync_time = pick<Micros>(prng, {0, 3'000, 10'000});
-  for (int flow = 0; flow < 2; ++flow) add_operated_flow(prng, plan, switches);
+  // The two flows are half a table apart, and one row further in each later pass.
+  const std::uint64_t distance = seeds_for_all(switches) + (seed - 1) / switches.size();
+  for (const std::uint64_t row : {seed - 1, seed - 1 + distance})
+    add_operated_flow(prng, plan, switches[row % switches.size()], switches);
   return plan;
 }
 

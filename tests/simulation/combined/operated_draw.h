@@ -9,7 +9,9 @@
 
 namespace warren::simulation::combined {
 
-/// Requires: there is at least one switch.
-Plan draw_operated_plan(Prng& prng, const std::vector<Switch>& switches);
+/// The seeds from 1 to this one draw each of the switches.
+std::uint64_t seeds_for_all(const std::vector<Switch>& switches);
+/// The seed chooses the first switch of each flow. Requires: there is at least one switch.
+Plan draw_operated_plan(Prng& prng, std::uint64_t seed, const std::vector<Switch>& switches);
 
 }  // namespace warren::simulation::combined

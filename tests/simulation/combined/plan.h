@@ -51,7 +51,19 @@ struct WorkerPlan {
   bool deletes_letter_exchange{false};  ///< It sometimes does so right behind a rejection.
 };
 
+/// A change of the metadata that the operator makes again and again.
+enum class Chore : std::uint8_t {
+  change_level,
+  trace,
+  change_retention,
+  delete_shovel,  ///< The operator then defines it again.
+  restart_shovel,
+  activate,  ///< The source is activated whenever it is inert.
+};
+
 struct QueuePlan {
+  /// The way back after a deletion. An import brings the bindings back too.
+  enum class Return : std::uint8_t { declared, imported, imported_inert };
   /// The way back after the operator has taken the queue out of service.
   enum class Failure : std::uint8_t { never, retried, rescued };
 
@@ -77,6 +89,7 @@ struct QueuePlan {
   std::vector<int> letter_keys{};  ///< Its bindings to Flow::letter_exchange match these keys.
   bool is_deleted_if_empty{false};
   Failure failure{Failure::never};
+  Return returns{Return::declared};
 };
 
 struct PublisherPlan {
@@ -94,6 +107,8 @@ struct PublisherPlan {
   int burst{0};          ///< Now and then it sends this many messages at once.
   bool sends_huge_messages{false};
   bool binds_without_waiting{false};  ///< Some of its publishes follow a binding with `nowait`.
+  bool sends_oversized_message{
+      false};  ///< One message is too large for a publish to a quorum queue.
 };
 
 /// An exchange with its publishers and queues.
@@ -116,6 +131,9 @@ struct Flow {
   std::string letter_exchange{};        ///< Without it, dead letters use the default exchange.
   bool is_backed_up{false};             ///< The operator backs all its queues up together.
   std::vector<std::string> switches{};  ///< the names of those that an operated run has drawn
+  std::vector<Chore> chores{};
+  bool has_bulk_commits{false};    ///< Some of its commits have kBulkResults results.
+  bool has_binary_headers{false};  ///< The header `key` is not valid UTF-8.
 
   bool chooses_one_queue() const {
     return exchange_type.ends_with("-hash") || exchange_type.ends_with("-random");
@@ -127,6 +145,9 @@ struct Flow {
     return entry == Entry::same_exchange ? exchange : name + "-entry";
   }
   std::string routing_key(int key) const { return fmt::format("{}.k{}", name, key); }
+  std::string key_header(int key) const {
+    return routing_key(key) + (has_binary_headers ? "\x9f\xff" : "");
+  }
 };
 
 struct Plan {

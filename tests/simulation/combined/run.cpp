@@ -149,6 +149,7 @@ class Run {
     if (plan_.has_observer) api_users_.push_back(make_observer(scene_));
     for (const Flow& flow : plan_.flows) {
       if (flow.has_delay_operator) api_users_.push_back(make_delay_operator(scene_, flow));
+      if (!flow.chores.empty()) api_users_.push_back(make_administrator(scene_, flow));
       if (flow.is_backed_up) api_users_.push_back(make_flow_backup(scene_, flow));
       for (const QueuePlan& queue : flow.queues) {
         if (queue.failure != QueuePlan::Failure::never)

@@ -11,8 +11,6 @@
 namespace warren::simulation::combined {
 namespace {
 
-constexpr const char* kNoTransfer = "The stand-in for a move uses no commit.";
-
 constexpr auto kSwitchTable = std::to_array<Switch>({
     {Way::publish, Act::purge},
     {Way::publish, Act::delete_target},
@@ -22,12 +20,16 @@ constexpr auto kSwitchTable = std::to_array<Switch>({
     {Way::publish, Act::rescue_target},
     {Way::publish, Act::fail_auto_delete},
     {Way::publish, Act::waiting_bind},
+    {Way::publish, Act::import_target},
+    {Way::publish, Act::change_retention},
     {Way::rejection, Act::purge},
     {Way::rejection, Act::delete_source},
     {Way::rejection, Act::delete_target},
     {Way::rejection, Act::delete_empty_target},
     {Way::rejection, Act::delete_exchange},
     {Way::rejection, Act::fail},
+    {Way::rejection, Act::change_level},
+    {Way::rejection, Act::trace},
     {Way::rejection, Act::back_up},
     {Way::rejection, Act::rescue_source},
     {Way::rejection, Act::rescue_target},
@@ -42,6 +44,8 @@ constexpr auto kSwitchTable = std::to_array<Switch>({
     {Way::expiry, Act::expire_source},
     {Way::expiry, Act::second_target},
     {Way::expiry, Act::stream_target},
+    {Way::expiry, Act::inert_source},
+    {Way::expiry, Act::large_letter, "One turn copies the whole body of a dead letter."},
     {Way::delay, Act::purge},
     {Way::delay, Act::delete_empty_target},
     {Way::delay, Act::fail},
@@ -51,19 +55,24 @@ constexpr auto kSwitchTable = std::to_array<Switch>({
     {Way::commit, Act::delete_source},
     {Way::commit, Act::delete_target},
     {Way::commit, Act::fail},
+    {Way::commit, Act::trace},
     {Way::commit, Act::back_up},
     {Way::commit, Act::rescue_target},
+    {Way::commit, Act::two_priorities},
+    {Way::commit, Act::auto_delete_source},
     {Way::shovel, Act::none},
     {Way::shovel, Act::purge},
     {Way::shovel, Act::delete_empty_target},
     {Way::shovel, Act::fail},
+    {Way::shovel, Act::delete_shovel},
+    {Way::shovel, Act::restart_shovel},
     {Way::shovel, Act::back_up},
     {Way::shovel, Act::rescue_target},
     {Way::shovel, Act::refuse},
     {Way::shovel, Act::stream_source},
     {Way::shovel, Act::stream_target, "A stream takes part in no commit, so a crash doubles."},
-    {Way::move, Act::none, kNoTransfer},
-    {Way::move, Act::fail, kNoTransfer},
+    {Way::move, Act::none},
+    {Way::move, Act::fail},
 });
 
 }  // namespace
@@ -77,6 +86,10 @@ std::string Switch::name() const {
                              "delete_empty_target",
                              "delete_exchange",
                              "fail",
+                             "change_level",
+                             "trace",
+                             "delete_shovel",
+                             "restart_shovel",
                              "back_up",
                              "rescue_source",
                              "rescue_target",
@@ -87,7 +100,13 @@ std::string Switch::name() const {
                              "send_back",
                              "stream_source",
                              "stream_target",
-                             "waiting_bind"};
+                             "waiting_bind",
+                             "import_target",
+                             "inert_source",
+                             "change_retention",
+                             "large_letter",
+                             "two_priorities",
+                             "auto_delete_source"};
   return fmt::format("{}/{}", kWays.at(static_cast<std::size_t>(way)),
                      kActs.at(static_cast<std::size_t>(act)));
 }

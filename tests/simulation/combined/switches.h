@@ -20,6 +20,10 @@ enum class Act : std::uint8_t {
   delete_empty_target,
   delete_exchange,
   fail,
+  change_level,
+  trace,
+  delete_shovel,
+  restart_shovel,
   back_up,
   // A flow has each of these alone.
   rescue_source,
@@ -32,6 +36,12 @@ enum class Act : std::uint8_t {
   stream_source,
   stream_target,
   waiting_bind,
+  import_target,
+  inert_source,
+  change_retention,
+  large_letter,
+  two_priorities,
+  auto_delete_source,
 };
 
 struct Switch {

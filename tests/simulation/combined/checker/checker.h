@@ -18,6 +18,7 @@ struct Verdict {
 
 void check_law(const Evidence& evidence, Verdict& verdict);
 void check_accounts(const Evidence& evidence, Verdict& verdict);
+void check_answers(const Evidence& evidence, Verdict& verdict);
 void check_flow_backups(const Evidence& evidence, Verdict& verdict);
 void check_stops_and_restores(const Evidence& evidence, Verdict& verdict);
 void check_repetitions(const Evidence& evidence, Verdict& verdict);
@@ -70,6 +71,7 @@ inline Verdict check(const History& recorded) {
   // The other rules do not know that a queue may be out of service, or fed by a shovel.
   if (history.is_operated) {
     check_accounts(evidence, verdict);
+    check_answers(evidence, verdict);
     check_flow_backups(evidence, verdict);
     return verdict;
   }

@@ -29,6 +29,8 @@ inline constexpr Micros kRetainedAge = 10 * kSecond;
 /// Every seventh message has a body of this size, which travels as a reference to a copy.
 inline constexpr std::size_t kLargeBodyBytes = 4'000;
 inline constexpr std::size_t kLargeBodyInterval = 7;
+/// A bulk commit has this many results, whose priorities alternate.
+inline constexpr std::size_t kBulkResults = 100;
 /// The messages in a second, while a quota slows the publishers.
 inline constexpr std::int64_t kPublishRate = 2;
 
@@ -121,6 +123,7 @@ struct Message {
   bool has_named_publisher{false};   ///< in the stream protocol
   Micros released_at{kNever};        ///< The operator may have cut its delay short from then on.
   bool is_huge{false};               ///< Its body arrives in parts, and may need several entries.
+  std::size_t body_bytes{0};         ///< The body has this size instead of its usual one.
 
   Micros sent_at() const { return publishes.front().sent_at; }
   Micros confirmed_at() const { return publishes.back().confirmed_at; }
@@ -241,7 +244,8 @@ struct Sighting {
   bool is_quorum{false};
 };
 
-/// A declaration of an altered queue, in a version that the queue has or has had.
+/// A declaration of an altered queue, in a version that the queue has or has had. In an operated
+/// run, it is a worker's declaration of its auto-delete queue.
 struct Declaration {
   QueueId queue{0};
   ConnectionId connection{0};

@@ -24,7 +24,7 @@ inline std::vector<Binding> bindings_of(const Flow& flow, const QueuePlan& queue
   if (flow.exchange_type == "topic" && &queue == &flow.queues.front()) return {{flow.name + ".*"}};
   for (const int key : queue.keys) {
     FieldTable arguments;
-    if (flow.exchange_type == "headers") arguments.set("key", FieldValue(flow.routing_key(key)));
+    if (flow.exchange_type == "headers") arguments.set("key", FieldValue(flow.key_header(key)));
     bindings.push_back({flow.routing_key(key), arguments.encode()});
   }
   return bindings;

@@ -41,20 +41,26 @@ std::string body_of(MessageId message, bool is_huge) {
   return body;
 }
 
+std::string body_of(const History& history, MessageId id) {
+  const Message& message = history.messages[id];
+  std::string body = body_of(id, message.is_huge);
+  if (message.body_bytes != 0) body.resize(message.body_bytes, '.');
+  return body;
+}
+
 amqp::BasicProperties basic_properties_of(const Flow& flow, const Message& message) {
   amqp::BasicProperties properties;
   properties.delivery_mode = message.is_persistent ? 2 : 1;
   properties.priority = message.priority;
   if (!message.message_id.empty()) properties.message_id = message.message_id;
-  properties.headers.emplace().set("key", FieldValue(flow.routing_key(message.key)));
+  properties.headers.emplace().set("key", FieldValue(flow.key_header(message.key)));
   return properties;
 }
 
 MessageId message_of(const History& history, std::string_view body) {
   MessageId message = 0;
   std::from_chars(body.data(), body.data() + body.size(), message);
-  if (message >= history.messages.size() ||
-      body != body_of(message, history.messages[message].is_huge))
+  if (message >= history.messages.size() || body != body_of(history, message))
     throw Violation{"body-is-intact", fmt::format("a body begins with '{}'", body.substr(0, 40))};
   return message;
 }

@@ -98,6 +98,8 @@ Delivery::Answer draw_answer(const Scene& scene, const Queue& queue,
 std::string take_output(OutputBuffer& output);
 /// The body of a message follows from its number.
 std::string body_of(MessageId message, bool is_huge = false);
+/// The same for a message that may have a size of its own.
+std::string body_of(const History& history, MessageId id);
 /// The properties that all publishers set. The header `key` has the message's key.
 amqp::BasicProperties basic_properties_of(const Flow& flow, const Message& message);
 /// Ends the run unless the body is that of a published message.

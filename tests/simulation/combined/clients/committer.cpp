@@ -9,10 +9,10 @@
 namespace warren::simulation::combined {
 namespace {
 
-Committer::Send sender_in_amqp(shovel::Client& amqp) {
-  return [&amqp](const std::string& queue, const amqp::BasicProperties& properties, MessageId id) {
-    amqp.publish({0, "", queue, false, false}, amqp::encode_properties(properties), body_of(id),
-                 {});
+Committer::Send sender_in_amqp(shovel::Client& amqp, const History& history) {
+  return [&](const std::string& queue, const amqp::BasicProperties& properties, MessageId id) {
+    amqp.publish({0, "", queue, false, false}, amqp::encode_properties(properties),
+                 body_of(history, id), {});
   };
 }
 
@@ -22,6 +22,7 @@ Committer::Send sender_in_amqp(shovel::Client& amqp) {
 std::size_t Committer::draw_result_count(bool settles) {
   Prng& prng = scene_.world.prng;
   if (scene_.phase != Phase::traffic) return 1;
+  if (flow_.has_bulk_commits && prng.chance(1, 20)) return kBulkResults;
   if (prng.chance(1, flow_.has_large_commits ? 2 : 30)) return 15;
   return settles ? pick<std::size_t>(prng, {0, 1, 1, 1, 2, 3}) : pick<std::size_t>(prng, {1, 2, 3});
 }
@@ -81,14 +82,20 @@ std::function<void()> Committer::prepare_commit(const Send& send, ConnectionId c
   Commit commit{.connection = connection, .sent_at = world.now(), .settled = std::move(settled)};
   const bool settles = !commit.settled.empty();
   for (const std::size_t delivery : commit.settled) history.deliveries[delivery].commit = id;
-  for (std::size_t count = draw_result_count(settles); count > 0; --count) {
-    const std::vector<QueueId> route = draw_route(settles);
+  const std::size_t count = draw_result_count(settles);
+  const bool is_bulk = count == kBulkResults;
+  for (std::size_t n = 0; n < count; ++n) {
+    const auto route = is_bulk ? std::vector{flow_.result_queues.front()} : draw_route(settles);
     Message result{route, {{connection, world.now()}}, draw_key(commit)};
     // The first result shows whether the commit has taken effect, so no crash may lose it.
     result.is_persistent =
         commit.results.empty() || !world.prng.chance(style.transient_percent, 100);
     if (style.sets_message_ids) result.message_id = "result";
     if (flow_.has_large_commits) result.priority = pick<std::uint8_t>(world.prng, {0, 5});
+    if (is_bulk) {
+      result.priority = static_cast<std::uint8_t>(n % 2 * 5);
+      result.body_bytes = kLargeBodyBytes;
+    }
     result.commit = id;
     commit.results.push_back(publish(send, std::move(result), route));
   }
@@ -105,14 +112,15 @@ std::function<void()> Committer::prepare_commit(const Send& send, ConnectionId c
 
 void Committer::commit(shovel::Client& amqp, ConnectionId connection,
                        std::vector<std::size_t> settled) {
-  const auto on_success = prepare_commit(sender_in_amqp(amqp), connection, std::move(settled));
+  const auto on_success =
+      prepare_commit(sender_in_amqp(amqp, scene_.history), connection, std::move(settled));
   amqp.call<amqp::TxCommitOk>(amqp::TxCommit{}, [on_success](const auto&) { on_success(); });
 }
 
 void Committer::roll_back(shovel::Client& amqp, ConnectionId connection) {
   const Message result{
       .queues = {}, .publishes = {{connection, scene_.world.now()}}, .wants_confirm = false};
-  publish(sender_in_amqp(amqp), result, draw_route(false));
+  publish(sender_in_amqp(amqp, scene_.history), result, draw_route(false));
   amqp.call<amqp::TxRollbackOk>(amqp::TxRollback{}, [](const auto&) {});
 }
 

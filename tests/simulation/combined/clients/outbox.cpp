@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/publishing/publish_batch.h"
+
 namespace warren::simulation::combined {
 
 void Outbox::make_messages() {
@@ -21,6 +23,10 @@ void Outbox::make_message(int key) {
   message.key = key;
   if (plan_.wants_confirms) busy_keys_.insert(key);
   message.is_huge = plan_.sends_huge_messages && prng.chance(1, 30 + 2 * plan_.burst);
+  if (owes_oversized_message_ && prng.chance(1, 10)) {
+    owes_oversized_message_ = false;
+    message.body_bytes = broker::kCopiedRecordMax + 1;
+  }
   for (const QueuePlan& queue : flow_.queues)
     if (std::ranges::count(queue.keys, message.key) != 0) message.queues.push_back(queue.id);
   message.goes_to_one_queue = flow_.chooses_one_queue();

@@ -51,6 +51,7 @@ class Outbox {
   std::uint64_t last_number_{0};
   Micros next_at_{0};
   bool is_burst_due_{false};
+  bool owes_oversized_message_{plan_.sends_oversized_message};
 };
 
 }  // namespace warren::simulation::combined

@@ -5,6 +5,7 @@
 #include "tests/simulation/combined/clients/amqp_client.h"
 #include "tests/simulation/combined/clients/bindings.h"
 #include "tests/simulation/combined/clients/roles.h"
+#include "tests/simulation/combined/clients/saved_definitions.h"
 #include "tests/simulation/combined/queue_versions.h"
 
 namespace warren::simulation::combined {
@@ -71,6 +72,7 @@ class Owner final : public AmqpClient {
     const bool removes_messages = kind == Kind::purge || kind == Kind::delete_queue;
     if (removes_messages && plan_.has_owner_with_http && world_.prng.chance(1, 2))
       if (const Machine* machine = line_.choose_node()) return ask_by_http(*machine, kind);
+    if (kind == Kind::declare && saved_ && import_definitions()) return;
     switch (kind) {
       case Kind::declare: add_declarations(); break;
       case Kind::purge: add_purge(); break;
@@ -86,6 +88,7 @@ class Owner final : public AmqpClient {
     history_.requests[request_].succeeded_at = world_.now();
     owed_.reset();
     if (kind == Kind::declare) declared_in_ = begun_in;
+    if (!saved_ && plan_.returns != QueuePlan::Return::declared) save_definitions();
     if (kind == Kind::delete_queue || kind == Kind::unbind) owed_ = Kind::declare;
     pause();
   }
@@ -108,6 +111,27 @@ class Owner final : public AmqpClient {
       kind == Kind::purge ? held->topology.purge(queue_.name, done)
                           : held->topology.delete_queue(queue_.name, {}, done);
     });
+  }
+
+  void save_definitions() {
+    saved_.emplace(machine()->app()->broker().catalogue(), queue_.name,
+                   plan_.returns == QueuePlan::Return::imported_inert);
+  }
+
+  /// Returns false if the chosen node lacks none of the saved definitions.
+  bool import_definitions() {
+    const Machine* machine = line_.choose_node();
+    if (machine == nullptr) return false;
+    const auto commands = saved_->import_into(machine->app()->broker().catalogue());
+    if (commands.empty()) return false;
+    history_.requests[request_].connection = line_.next_connection();
+    line_.send(*machine, [this, commands, phase = scene_.phase](const ApiCallRef& call) {
+      const auto done = [this, call, phase](const Result<void>& result) {
+        if (call->answer()) result ? complete(Kind::declare, phase) : pause();
+      };
+      call->app.broker().apply_all(commands, done, ApiIdentity(call).actor);
+    });
+    return true;
   }
 
   void pause() {
@@ -205,6 +229,7 @@ class Owner final : public AmqpClient {
   std::size_t request_{0};
   std::optional<Kind> owed_;  ///< This request must succeed before any other is sent.
   std::optional<Phase> declared_in_;
+  std::optional<SavedDefinitions> saved_;  ///< as of the setup
   Micros next_at_{0};
 };
 

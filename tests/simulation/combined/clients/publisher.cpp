@@ -61,8 +61,7 @@ class Publisher final : public AmqpClient {
   void publish(MessageId id) {
     if (plan_.binds_without_waiting && world_.prng.chance(1, 8)) bind_without_waiting(id);
     amqp_->publish({0, flow_.entry_exchange(), outbox_.routing_key_of(id), false, false},
-                   amqp::encode_properties(outbox_.properties_of(id)),
-                   body_of(id, history_.messages[id].is_huge), {});
+                   amqp::encode_properties(outbox_.properties_of(id)), body_of(history_, id), {});
   }
 
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override {

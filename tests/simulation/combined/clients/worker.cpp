@@ -7,6 +7,7 @@
 #include "tests/simulation/combined/clients/amqp_client.h"
 #include "tests/simulation/combined/clients/committer.h"
 #include "tests/simulation/combined/clients/roles.h"
+#include "tests/simulation/combined/queue_versions.h"
 
 namespace warren::simulation::combined {
 namespace {
@@ -50,7 +51,10 @@ class Worker final : public AmqpClient {
     polled_at_ = kNever;
     has_found_nothing_ = false;
     committer_.on_new_connection();
-    if (queue_.lifetime == Queue::Lifetime::auto_delete) return declare_queue();
+    queue_.lifetime == Queue::Lifetime::auto_delete ? declare_queue() : begin_work();
+  }
+
+  void begin_work() {
     if (!plan_.uses_transactions) return ask_for_jobs();
     amqp_->call<amqp::TxSelectOk>(amqp::TxSelect{}, [this](const auto&) { ask_for_jobs(); });
   }
@@ -59,7 +63,14 @@ class Worker final : public AmqpClient {
     amqp::QueueDeclare declare;
     declare.queue = queue_.name;
     declare.durable = declare.auto_delete = true;
-    amqp_->call<amqp::QueueDeclareOk>(declare, [this](const auto&) { ask_for_jobs(); });
+    const std::string arguments = queue_arguments(scene_.plan, queue_id_).encode();
+    declare.arguments.pairs = arguments;
+    const std::size_t index = history_.declarations.size();
+    history_.declarations.push_back({queue_id_, connection_id_, {world_.now()}});
+    amqp_->call<amqp::QueueDeclareOk>(declare, [this, index](const auto&) {
+      history_.declarations[index].span.end = world_.now();
+      begin_work();
+    });
   }
 
   void delete_letter_exchange() {

@@ -43,11 +43,11 @@ class MessageTransfer final : public broker::Publisher,
   void drop() { settle(true); }
 
   /// The target gets the copy before the message leaves, or both happen in one commit.
-  void send(broker::QueueEndpoint& target, MessageId copy, BlockRef record, bool wants_commit) {
+  void send(broker::QueueEndpoint& target, MessageId copy, BlockRef record) {
     const auto source = source_.lock();
     copy_ = copy;
     removal().copy = copy;
-    removal().is_atomic = wants_commit && broker::AtomicCommit::takes_part(source->def()) &&
+    removal().is_atomic = broker::AtomicCommit::takes_part(source->def()) &&
                           broker::AtomicCommit::takes_part(target.def());
     if (removal().is_atomic) return commit(source, target.def().uid, std::move(record));
     const broker::PublishBatchRef batch(new broker::PublishBatch(shared_from_this()));
@@ -149,7 +149,6 @@ class MessageMover final : public ApiUser {
 
   bool step(ApiCall& call, MessageTransfer& transfer) {
     std::optional<QueueId> target = world_.prng.chance(2, 3) ? origin_ : std::nullopt;
-    const bool sends_back = target.has_value();
     if (!target && !targets_.empty() && world_.prng.chance(2, 3))
       target = pick(world_.prng, targets_);
     const auto endpoint =
@@ -169,7 +168,7 @@ class MessageMover final : public ApiUser {
     const int key = scene_.plan.is_operated ? 0 : kFirstKeyOfCopies + static_cast<int>(copy);
     history_.messages.push_back({{*target}, {{call.connection, world_.now()}}, key});
     world_.trace("{} sends m{} to {}", name(), copy, history_.queues[*target].name);
-    transfer.send(*endpoint, copy, make_record(copy, call.app.wall_ms()), sends_back);
+    transfer.send(*endpoint, copy, make_record(copy, call.app.wall_ms()));
     return false;
   }
 

@@ -74,6 +74,11 @@ class SimulatedShovel final : private shovel::ShovelHost {
     look_at_unconfirmed_moves();
   }
 
+  void restart() {
+    shovel_.stop();
+    shovel_.start(app_.steady_ms());
+  }
+
   void store_place(bool at_once) {
     if (const auto reached = shovel_.stream_place()) place_.store(*reached, at_once);
   }
@@ -181,6 +186,12 @@ class ShovelService final : public whole_nodes::AppService {
  public:
   explicit ShovelService(whole_nodes::App& app) : app_(app) {}
 
+  void restart(const std::string& name) {
+    app_.loop().defer([this, name] {
+      if (const auto run = runs_.find(name); run != runs_.end()) run->second->restart();
+    });
+  }
+
  private:
   void start(std::function<void()> done) override {
     app_.loop().every(50, [this] { review(); });
@@ -249,6 +260,17 @@ metadata::Command shovel_command(const Queue& source, const Queue& target, int p
     value["src-consumer-args"] = boost::json::object{{"x-stream-offset", "first"}};
   return metadata::PutParameter{
       {"/", std::string(shovel::kComponent), source.name, boost::json::serialize(value)}};
+}
+
+metadata::Command shovel_deletion(const Queue& source) {
+  return metadata::DeleteParameter{"/", std::string(shovel::kComponent), source.name};
+}
+
+void restart_shovel(Site& site, const Queue& source) {
+  for (const Machine* machine : site.machines())
+    if (const whole_nodes::App* app = machine->app())
+      if (auto* service = dynamic_cast<ShovelService*>(app->service()))
+        service->restart(source.name);
 }
 
 }  // namespace warren::simulation::combined

@@ -20,10 +20,15 @@ std::unique_ptr<ApiUser> make_observer(Scene& scene);
 std::unique_ptr<ApiUser> make_rescuer(Scene& scene, QueueId queue);
 /// Backs up all queues of the flow together, again and again.
 std::unique_ptr<ApiUser> make_flow_backup(Scene& scene, const Flow& flow);
+/// Does the chores of the flow again and again.
+std::unique_ptr<ApiUser> make_administrator(Scene& scene, const Flow& flow);
 /// Runs the shovels of the catalogue while the node leads the metadata.
 std::unique_ptr<whole_nodes::AppService> make_shovel_service(whole_nodes::App& app);
 /// Defines a shovel within the cluster.
 metadata::Command shovel_command(const Queue& source, const Queue& target, int prefetch);
+metadata::Command shovel_deletion(const Queue& source);
+/// Restarts the shovel on each node that runs it.
+void restart_shovel(Site& site, const Queue& source);
 
 /// The node's endpoint of the queue if the node serves that queue, or null.
 inline std::shared_ptr<broker::ServedQueue> served_queue(broker::Broker& broker,
