@@ -314,6 +314,7 @@ void Core::become_follower(Term term, NodeId leader) {
 }
 
 void Core::leave_leadership() {
+  WARREN_ASSERT(role_ == Role::leader);
   fail_reads();
   leading_.reset();
   // Ranges ordered but not yet filled in may be about to change: never send them.
@@ -325,7 +326,8 @@ void Core::leave_leadership() {
 }
 
 void Core::truncate_from(Index from) {
-  WARREN_ASSERT(from > hard_.commit);
+  WARREN_ASSERT(from > hard_.commit && from <= log_.last_index());
+  WARREN_ASSERT(role_ == Role::follower || WARREN_MUTANT(8));  // A leader only appends.
   log_.truncate(from);
   if (!WARREN_MUTANT(7)) clip_pending(from - 1);
   if (!WARREN_MUTANT(10)) {

@@ -103,6 +103,7 @@ void Core::recall_term(Term term) {
 
 /// A candidate stays one meanwhile: the votes of slow discs may still come.
 void Core::pre_campaign() {
+  WARREN_ASSERT(role_ != Role::leader && role_ != Role::stopped);
   if (role_ != Role::candidate) role_ = Role::pre_candidate;
   leader_ = kNoNode;
   election().pre_votes.clear();
@@ -156,7 +157,7 @@ void Core::count_pre_vote(NodeId node, bool granted) {
 }
 
 void Core::count_vote(NodeId node, bool granted) {
-  WARREN_ASSERT(role_ == Role::candidate);
+  WARREN_ASSERT(role_ == Role::candidate && hard_.vote == options_->self);
   const Tally result = count(election().votes, node, granted);
   if (result == Tally::won) return become_leader();
   if (result == Tally::lost) become_follower(hard_.term, kNoNode);
@@ -211,6 +212,7 @@ void Core::on_timeout_now(const Message& m) {
 }
 
 void Core::become_leader() {
+  WARREN_ASSERT(role_ != Role::stopped && hard_.term > log_.last_term());  // The term has had no leader.
   WARREN_ASSERT(hard_.vote == options_->self);
   role_ = Role::leader;
   leader_ = options_->self;

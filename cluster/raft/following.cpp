@@ -178,6 +178,7 @@ void Core::chunk_stored(NodeId from, std::uint64_t transfer, std::uint64_t numbe
 }
 
 void Core::finish_staging() {
+  WARREN_ASSERT(role_ == Role::follower);
   WARREN_ASSERT(staging_->stored == staging_->ordered && staging_->term == hard_.term);
   Staging staged = std::move(*staging_);
   staging_.reset();

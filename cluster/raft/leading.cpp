@@ -156,6 +156,7 @@ Result<void> Core::go_on_alone() {
 }
 
 void Core::follow_config() {
+  WARREN_ASSERT(role_ == Role::leader);
   for (NodeId node : config().members()) {
     if (node != options_->self) lead().progress.try_emplace(node, Progress(log_.last_index() + 1));
   }
@@ -179,6 +180,7 @@ void Core::send_entries(NodeId to, Progress& progress) {
     Index prev = progress.next() - 1;
     auto prev_term = log_.term(prev);
     if (!prev_term) {
+      WARREN_ASSERT(prev < log_.base_index());
       progress.start_snapshot();
       out().snapshots.push_back({to});
       return;
@@ -406,6 +408,7 @@ void Core::read(std::uint64_t ticket) {
 }
 
 void Core::add_read(std::uint64_t ticket, NodeId asker) {
+  WARREN_ASSERT(role_ == Role::leader);
   if (WARREN_MUTANT(16)) return answer_read({ticket, asker, hard_.commit, 0}, true);
   // Until our own first entry is committed we do not know what is (thesis 6.4).
   bool ready = lead().noop_index <= hard_.commit;
@@ -438,6 +441,7 @@ void Core::answer_reads() {
   };
   std::erase_if(lead().reads, [&](const PendingRead& read) {
     if (!confirmed(read)) return false;
+    WARREN_ASSERT(read.index >= lead().noop_index);  // It covers all that former leaders have committed.
     answer_read(read, true);
     return true;
   });

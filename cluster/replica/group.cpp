@@ -252,6 +252,10 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
 
 void Group::submit(raft::Write& write, Turn& turn) {
   WARREN_ASSERT(write.hard.term >= record_.hard.term);
+  WARREN_ASSERT(write.hard.commit >= record_.hard.commit);
+  // A member votes once in a term.
+  WARREN_ASSERT(write.hard.vote == record_.hard.vote || write.hard.term > record_.hard.term ||
+                record_.hard.vote == raft::kNoNode || WARREN_MUTANT(19));
   WARREN_ASSERT(!write.truncate_from || *write.truncate_from > record_.base.index);
   const bool lasting = turn.lasting || !may_skip_sync(write, *core_, record_, *machine_);
   if (loads_ && (write.install || write.truncate_from)) loads_->entries.reset();
@@ -263,6 +267,7 @@ void Group::submit(raft::Write& write, Turn& turn) {
     record_.terms.truncate(*write.truncate_from);
     last_written_ = std::min(last_written_, *write.truncate_from - 1);
   }
+  WARREN_ASSERT(write.append.empty() || write.append.front().index == last_written_ + 1);
   std::uint64_t bytes = 0;
   for (raft::Entry& entry : write.append) {
     put_entry(turn.batch, record_.log_uid, entry);

@@ -1,4 +1,5 @@
 // Checkpoints, the floor of the log, and snapshots to other members.
+#include "base/assert.h"
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
@@ -48,6 +49,7 @@ Result<bool> Group::maybe_checkpoint(Turn& turn) {
       bytes_since_checkpoint_ < options.checkpoint_bytes) {
     return false;
   }
+  WARREN_ASSERT(applied <= last_written_);  // A checkpoint reaches the disc behind the entries that it covers.
   BatchRows rows(turn.batch, record_.log_uid);
   if (!machine_->prepare_checkpoint(rows)) return true;
   if (const auto may = may_overwrite_rows(); !may) {
@@ -75,6 +77,7 @@ Result<bool> Group::maybe_checkpoint(Turn& turn) {
 }
 
 void Group::on_checkpoint_durable(storage::GroupUid log_uid, std::shared_ptr<const LiveEntries> live) {
+  WARREN_ASSERT(checkpoint_inflight_);
   checkpoint_inflight_ = false;
   if (log_uid == record_.log_uid && !install_) {
     durable_live_ = std::move(live);

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/bound.h"
 
 namespace warren::broker {
@@ -132,6 +133,7 @@ void Leaderships::take_next_step() {
 }
 
 void Leaderships::serve(metadata::QueueUid uid, Led& led) {
+  WARREN_ASSERT(led.queue && !led.served);
   led.served = true;
   led.awaited.clear();
   host_.served(*led.queue, led.term);

@@ -1,6 +1,7 @@
 // A purge in the ledger: one record removes the messages, and their runs go in many turns.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "node/queues/queue/ledger.h"
 
 namespace warren::broker {
@@ -21,6 +22,7 @@ std::vector<Range> gaps_between(const std::vector<Range>& ranges, Range within) 
 
 void Ledger::purge(const std::vector<Range>& stay, const Tally& logged,
                    const codec::PurgeReceipt& receipt) {
+  WARREN_ASSERT(logged.count <= logged_.count);
   repeats_.producers().note_purge(receipt.id, receipt.removed);
   const bool removes = logged_.count != logged.count;
   if (!removes && (!copy_ || receipt.id.sequence == 0)) return;

@@ -1,4 +1,5 @@
 // How a ledger comes back: checkpoint rows, then the records behind them.
+#include "base/assert.h"
 #include "base/bound.h"
 #include "node/queues/queue/ledger.h"
 
@@ -308,6 +309,7 @@ bool Ledger::replay_remove(const codec::Remove& remove, TurnBudget& budget) {
 std::uint64_t Ledger::forget_recovered(Range piece, bool purged) {
   Recorded& r = recording();
   std::uint64_t looked_at = 0;
+  WARREN_ASSERT(piece.end - piece.first <= r.tally.count);
   r.tally.count -= piece.end - piece.first;
   if (!r.failures.empty()) r.failures.erase(piece);
   if (!r.parcels.empty()) r.parcels.erase(piece.first, piece.end);
@@ -318,9 +320,11 @@ std::uint64_t Ledger::forget_recovered(Range piece, bool purged) {
     const Position end = std::min(piece.end, run.end());
     touch_chunk(run.index);
     if (!led_) {
+      WARREN_ASSERT(end - p <= run.live);
       pager_.removed(run, end - p, run.live == end - p);
       run.live -= end - p;
     } else if (purged) {
+      WARREN_ASSERT(end - p <= copy_->purged);
       let_go(id, p, end - p);
       copy_->purged -= end - p;
     }
@@ -346,6 +350,7 @@ IntervalSet Ledger::recovered() {
       });
     }
   }
+  WARREN_ASSERT(r.tally.count == r.live.count());
   if (r.tally.count == 0) r.tally.bytes = 0;
   serve(r);
   pager_.start_cold();
