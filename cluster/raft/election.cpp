@@ -187,7 +187,10 @@ void Core::on_pre_vote_reply(const Message& m, const PreVoteReply& reply) {
 
 void Core::on_vote(const Message& m, const Vote& ask) {
   // Who hears a leader neither votes nor moves its term: a returning member cannot disrupt (4.2.3).
-  if (!ask.transfer && m.term > hard_.term && bound_to_leader()) return;
+  if (!ask.transfer && m.term > hard_.term && bound_to_leader()) {
+    WARREN_PROBE("a member that hears its leader ignores a candidate");
+    return;
+  }
   if (m.term > hard_.term) become_follower(m.term, kNoNode);
   bool free = hard_.vote == kNoNode || hard_.vote == m.from;
   bool granted = options_->may_vote && m.term == hard_.term && free && leader_ == kNoNode &&

@@ -1,6 +1,7 @@
 // What a follower does: accept entries, stage a snapshot, ask the leader for a read index.
 // Source: Raft thesis 3.5, 5.1-5.3, 6.4.
 #include "base/assert.h"
+#include "base/plumbing/probe.h"
 #include "cluster/raft/core.h"
 #include "cluster/raft/mutant.h"
 
@@ -56,6 +57,7 @@ void Core::on_append(const Message& m, Append& append) {
   for (const Entry& entry : append.entries) {
     if (entry.index > log_.last_index() || log_.matches(entry.index, entry.term)) continue;
     if (entry.index <= hard_.commit) return refuse(Refusal::committed_conflict);
+    WARREN_PROBE("a follower replaces uncommitted entries");
     truncate_from(entry.index);
     break;
   }

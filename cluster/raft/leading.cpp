@@ -232,6 +232,7 @@ bool Core::hears_majority() const {
 void Core::tick_leader() {
   if (const NodeId heir = lead().transferee; heir != kNoNode && (lead().resigns || !waits_for_own_disc(*this, heir)) &&
       now_ >= lead().transfer_until + syncs_of_heir(lead().heir_disc_ms, liveness_->disc_ms(heir))) {
+    WARREN_PROBE("a transfer of leadership times out");
     lead().transferee = kNoNode;
     if (lead().resigns) {
       send(heir, TimeoutNow{});
@@ -240,6 +241,7 @@ void Core::tick_leader() {
   }
   if (now_ - lead().heartbeat_at > options_->heartbeat_ms) lead().resumed_at = now_;
   if (now_ - lead().since >= options_->quorum_ms && !hears_majority()) {
+    WARREN_PROBE("a leader without a majority steps down");
     return become_follower(hard_.term, kNoNode);
   }
   if (now_ < lead().heartbeat_at) return;
@@ -323,8 +325,12 @@ void Core::maybe_commit() {
     std::size_t need = config().voters.size() / 2;
     at = need < all.size() ? all[need] : 0;
   }
+  if (at <= hard_.commit) return;
   // Entries of former terms commit only together with one of our own (paper, figure 8).
-  if (at <= hard_.commit || (log_.term(at) != hard_.term && !WARREN_MUTANT(1))) return;
+  if (log_.term(at) != hard_.term && !WARREN_MUTANT(1)) {
+    WARREN_PROBE("a majority has uncommitted entries of a former term");
+    return;
+  }
   set_commit(at);
   for (auto& [node, progress] : lead().progress) prompt(node, progress);
   after_commit();

@@ -417,6 +417,7 @@ void Group::announce() {
       if (pending.term == core_->term() && core_->role() == raft::Role::leader) {
         proposals_.emplace(index, std::move(pending));
       } else {
+        WARREN_PROBE("a proposal loses its leader");
         pending.done(make_error(Errc::unavailable, "leadership lost; the outcome is unknown"));
       }
     }
@@ -433,6 +434,7 @@ void Group::ask_reads(Millis now) {
   // A repeat keeps its ticket, so that the first answer counts when it is only late.
   for (auto& [ticket, asked] : reads_->asked) {
     if (now < asked.again_ms) continue;
+    WARREN_PROBE("a read is repeated");
     asked.again_ms = now + context_.options.read_retry_ms;
     core_->tick(now);
     core_->read(ticket);

@@ -1,5 +1,6 @@
 // Checkpoints, the floor of the log, and snapshots to other members.
 #include "base/assert.h"
+#include "base/plumbing/probe.h"
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
@@ -153,6 +154,7 @@ Result<void> Group::drive_transfers(Turn& turn, Millis now) {
     // On a slow link they wait here: sent again they would fill it.
     bool resend = !transfer.pieces.empty() && transfer.pieces.front().sent_ms != 0 && !context_.peers.crowded(to) &&
                   now - transfer.pieces.front().sent_ms >= piece_resend_ms(context_, to);
+    if (resend) WARREN_PROBE("pieces of a snapshot are sent again");
     std::uint64_t number = transfer.first;
     for (Transfer::Piece& piece : transfer.pieces) {
       raft::SnapshotChunk chunk{transfer.id, number++, piece.last, transfer.from->base(), piece.body};
@@ -248,6 +250,7 @@ void Group::on_snapshot_reply(const raft::Message& m, const raft::SnapshotReply&
     transfer.drop_stored();
   } else if (reply.next == 0 && transfer.first > 0) {
     // The other side forgot what it had.
+    WARREN_PROBE("the receiver of a snapshot has lost its pieces");
     transfer = Transfer{context_.next_ticket++, transfer.progress_ms, transfer.held_to == 0 ? 0 : kUnknownEnd};
   }
 }

@@ -18,9 +18,13 @@ WORLDS = (("--all", 0, 10), ("--all", 1, 10), ("--store disc", 0, 1),
           ("--amqp10 --holds", 0, 1), ("--mixed-queues --message-groups", 0, 2),
           ("--planned-stops --message-groups", 0, 1))
 SHARE_S = 30
+# These programs then fail for a probe that they have not reached, so they need more seeds.
+PROBED = {"combined_simulation_test": {"WARREN_LONG": "1", "WARREN_SEED_COUNT": "240"},
+          "simulation_test": {"WARREN_LONG": "1"}}
 # The test programs that take their first seed from WARREN_SEED, and their random tests. The first one takes
 # longer than all other jobs together, so the stage begins with it.
 SEEDED = {"node_simulation_test": "*", "combined_simulation_test": "*.EachSeed*",
+          "simulation_test": "*.NoInvariantBreaksUnderRandomFaults",
           "standby_simulation_test": "*", "migration_simulation_test": "*", "shared_copies_test": "*Seeded*",
           "cluster_metadata_test": "*.random_*", "cluster_membership_test": "ForcedStartTest.*",
           "app_test": "RecoveryTest.RandomCrashes*", "broker_queue_test": "*AgreesWithTheDumbOne*",
@@ -96,7 +100,8 @@ def seeds(build):
     print(f"   WARREN_SEED={first} repeats these seeds", flush=True)
     for program, tests in SEEDED.items():
         yield Job(f"seeds/{program}", [build / "bin" / program, f"--gtest_filter={tests}"],
-                  {"WARREN_SEED": str(first), "WARREN_SEED_COUNT": "60", "WARREN_RUNS": "100"})
+                  {"WARREN_SEED": str(first), "WARREN_SEED_COUNT": "60", "WARREN_RUNS": "100",
+                   **PROBED.get(program, {})})
     for arguments, distance, shares in WORLDS:
         words = [*arguments.split(), "--seed", str(first + distance)]
         limits = ["--count", "1000000", "--seconds", str(shares * SHARE_S)]

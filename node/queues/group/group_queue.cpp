@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/plumbing/probe.h"
 #include "node/queues/handover/client_consumers.h"
 
 namespace warren::broker {
@@ -92,6 +93,7 @@ void GroupQueue::repeat_requests() {
 /// Another leads: the former one is let go of, also when it is there still.
 void GroupQueue::leave_way(bool drains) {
   lose_leader();
+  if (drains) WARREN_PROBE("consumers await the last deliveries of a former leader");
   if (way_.remote) {
     way_.remote->leave(drains);
   } else if (consumers_) {
@@ -114,6 +116,7 @@ void GroupQueue::lose_leader() {
   since_ = host_.steady_ms();
   for (Sending& sending : outbox_.all) {
     if (!sending.sent) continue;
+    WARREN_PROBE("a publish loses its leader before its answer");
     sending.sent->abandon();
     sending.sent.reset();
     host_.waiting_for_leader(bytes_of(sending));

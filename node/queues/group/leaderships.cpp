@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/bound.h"
+#include "base/plumbing/probe.h"
 
 namespace warren::broker {
 
@@ -66,6 +67,7 @@ void Leaderships::on_attach(pipe::MemberId member, metadata::QueueUid uid, std::
   }
   led.awaited.erase(member);
   if (led.queue) {
+    WARREN_PROBE("a node reports its deliveries after the take-over has begun");
     put_returns_last(attachment.holdings);
     led.late[member] = 0;
   }
@@ -92,6 +94,7 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
   const auto answered = [&led](pipe::MemberId member) { return led.attached.contains(member); };
   reports.missing = host_.possibly_alive();
   std::erase_if(reports.missing, answered);
+  if (!reports.missing.empty()) WARREN_PROBE("a take-over lacks the report of a node");
   reports.had_consumer = (reports.had_consumer || led.queue->remembers_consumer()) && std::ranges::all_of(host_.heard(), answered);
   if (led.queue->take_over(std::move(holdings), std::move(reports))) return serve(uid, led);
   go_on_later(uid);
@@ -112,6 +115,7 @@ void Leaderships::void_disputed(metadata::QueueUid uid, Range now, std::vector<H
 }
 
 void Leaderships::go_on_later(metadata::QueueUid uid) {
+  WARREN_PROBE("a take-over needs a further turn");
   taken_over_.insert(uid);
   if (std::exchange(is_in_line_, true)) return;
   work_.add([this] {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/plumbing/probe.h"
 #include "cluster/replica/pacer.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/queue/alteration/redefinition.h"
@@ -78,6 +79,7 @@ void HandOvers::renew_terms() {
     }
     queue->close_delivery_window();
     links_.propose(uid);
+    WARREN_PROBE("an altered queue begins a new term");
     links_.renew_term(uid);
     ++renewed;
   }

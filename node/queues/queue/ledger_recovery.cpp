@@ -1,6 +1,7 @@
 // How a ledger comes back: checkpoint rows, then the records behind them.
 #include "base/assert.h"
 #include "base/bound.h"
+#include "base/plumbing/probe.h"
 #include "node/queues/queue/ledger.h"
 
 #include "base/free_memory.h"
@@ -143,10 +144,14 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
     auto remove = codec::decode_remove(record);
     if (!remove) return remove.error();
     r.unfinished = !replay_remove(*remove, budget != nullptr ? *budget : unlimited);
-    if (r.unfinished) return {};
+    if (r.unfinished) {
+      WARREN_PROBE("a removal is replayed over several turns");
+      return {};
+    }
   } else if (*kind == codec::Kind::backlog && !led_) {
     const auto head = codec::decode_enqueue(record);
     if (!head) return head.error();
+    WARREN_PROBE("a copy replays messages that were logged late");
     r.unfinished = !make_room_within(runs_, head->first, budget != nullptr ? *budget : unlimited);
     pager_.start_cold();  // A former leader's bodies may have moved.
     if (r.unfinished) return {};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "base/plumbing/probe.h"
 #include "node/queues/queue/once/transfer_numbers.h"
 
 namespace warren::broker {
@@ -84,12 +85,14 @@ bool keep_their_places(const QueueState& state, const codec::Returns& returns) {
 
 /// Resumes a dead letter or a commit that the former leader has not finished.
 void resume_departure(QueueState& state, Position p, const codec::Returns& mark) {
+  WARREN_PROBE("a new leader resumes a dead letter or a commit");
   if (mark.is_parcel()) return state.unready.outbox().inherit_parcel(p, mark);
   Held held = logged_message(state, p);
   held.body_bytes =
       static_cast<std::uint32_t>(std::min<std::uint64_t>(mark.dead_bytes(), state.ready_bytes));
   state.ready_bytes -= held.body_bytes;
   if (mark.is_committed()) {
+    WARREN_PROBE("a new leader inherits a committed delivery");
     state.unready.hold(kCommitHolder, held, MessageState::unplaced);
     return state.unready.outbox().inherit_delivery(p, mark);
   }

@@ -101,7 +101,11 @@ void check_seeds(const std::vector<std::uint64_t>& seeds,
   for (const auto& [name, count] : totals) fmt::print("{:>8} {}\n", count, name);
 }
 
-TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) { check_seeds(test_seeds(kSeedsOfShortRun)); }
+TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
+  const std::vector<std::uint64_t> seeds = test_seeds(kSeedsOfShortRun);
+  check_seeds(seeds);
+  if (seeds.size() > kSeedsOfShortRun) report_probes("node/");
+}
 
 TEST(CombinedSimulation, TheFurtherSeedsOfTheFullRunKeepTheGuarantees) {
   check_seeds(seeds_behind(kSeedsOfShortRun, kSeedsOfFullRun));
