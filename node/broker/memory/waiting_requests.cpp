@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bound.h"
 #include "base/plumbing/probe.h"
 #include "node/broker/broker.h"
 #include "node/broker/memory/object_costs.h"
@@ -11,7 +12,8 @@ namespace warren::broker {
 
 namespace {
 
-constexpr Millis kRepeatPauseLeastMs = 100, kRepeatPauseMaxMs = 2'000;
+constexpr Millis kRepeatPauseLeastMs = 100;
+constexpr Bound<Millis> kRepeatPauseMaxMs{"pause of a waiting request", 2'000, kRepeatPauseLeastMs};
 
 /// The callbacks hold the arguments in several copies, some of them decoded.
 std::int64_t waiting_request_cost(std::size_t kept_bytes) {
@@ -28,7 +30,7 @@ bool WaitingRequests::has_room(const Client& client, std::size_t kept_bytes) {
 void WaitingRequests::add(Client& client, Request request) {
   count_objects(client, waiting_request_cost(request.kept_bytes));
   const Millis now = broker_.steady_ms(), waited = now - request.since;
-  const Millis pause = std::min({waited / 2, request.limit_ms - waited, kRepeatPauseMaxMs});
+  const Millis pause = std::min<Millis>({waited / 2, request.limit_ms - waited, kRepeatPauseMaxMs});
   by_due_time_.emplace(now + std::max(pause, kRepeatPauseLeastMs),
                        Entry{client.id(), std::move(request)});
   clients_.insert(client.id());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bound.h"
 #include "base/plumbing/probe.h"
 #include "node/queues/handover/client_consumers.h"
 
@@ -13,7 +14,7 @@ namespace {
 /// A leader without a majority steps down long before this has passed.
 constexpr Millis kTermKept = 3'000;
 /// A queue that knows no leader asks again at this interval.
-constexpr Millis kAskEvery = 1'000;
+constexpr Bound<Millis> kAskEvery{"pause between questions for a leader", 1'000, 100};
 /// A leader that is cut off steps down within this time after the next one began to serve.
 constexpr Millis kFormerLeaderAnswers = 3'000;
 

@@ -9,7 +9,7 @@ namespace warren::broker {
 namespace {
 constexpr Bound<std::size_t> kQueuesPerTurn{"admitted queues", 256, 1};
 // A queue without a leader asks again after this time.
-constexpr Millis kPlaceMs = 1'000;
+constexpr Bound<Millis> kPlaceMs{"place of a waiting queue", 1'000, 50};
 // While others wait, the answer is probably on its way, and more queues would lengthen that way.
 constexpr Millis kCrowdedPlaceMs = 5'000, kPlaceInMovingLineMs = 30'000;
 }  // namespace
@@ -61,7 +61,7 @@ void WaitingQueues::tick(Millis now) {
   for (const auto& [uid, place] : places_) {
     const Line& line = of(place.line);
     const bool moves = now - line.finished_at < kCrowdedPlaceMs;
-    const Millis limit = line.waiting.empty() ? kPlaceMs
+    const Millis limit = line.waiting.empty() ? Millis{kPlaceMs}
                          : moves              ? kPlaceInMovingLineMs
                                               : kCrowdedPlaceMs;
     if (now - place.since >= limit) late.push_back(uid);

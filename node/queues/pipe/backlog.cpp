@@ -8,7 +8,8 @@ namespace warren::broker::pipe {
 
 namespace {
 
-constexpr std::size_t kReplayEntries = 256, kReplayBytes = std::size_t{256} << 10U;
+constexpr Bound<std::size_t> kReplayEntries{"replayed publishes", 256, 1};
+constexpr std::size_t kReplayBytes = std::size_t{256} << 10U;
 constexpr Bound<std::size_t> kGapsPerSlice{"replayed gaps", 16, 1};
 
 }  // namespace

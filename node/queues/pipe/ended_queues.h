@@ -6,6 +6,7 @@
 #include <deque>
 #include <set>
 
+#include "base/bound.h"
 #include "cluster/metadata/types.h"
 
 namespace warren::broker::pipe {
@@ -13,7 +14,7 @@ namespace warren::broker::pipe {
 /// A queue that has been forgotten counts as one that this node does not know yet.
 class EndedQueues {
  public:
-  static constexpr std::size_t kRemembered = 16'384;
+  static constexpr Bound<std::size_t> kRemembered{"remembered ended queues", 16'384, 1};
 
   void add(metadata::QueueUid uid) {
     if (!uids_.insert(uid).second) return;

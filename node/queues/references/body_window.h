@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/bound.h"
 #include "base/clock.h"
 #include "base/memory/memory_account.h"
 #include "node/queues/references/reference_frames.h"
@@ -21,7 +22,7 @@ namespace warren::references {
 /// another speed, then still has it, and this node can still answer a request for it.
 class BodyWindow {
  public:
-  static constexpr Millis kKeptMs = 4'000;
+  static constexpr Bound<Millis> kKeptMs{"time of a body in the window", 4'000, 20};
 
   /// A frame, which counts towards the limit while a body lies in it.
   struct KeptFrame {

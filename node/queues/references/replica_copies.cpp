@@ -1,5 +1,6 @@
 #include "node/queues/references/replica_copies.h"
 
+#include "base/bound.h"
 #include "cluster/replica/replica_node.h"
 #include "node/queues/references/entry_messages.h"
 
@@ -7,7 +8,7 @@ namespace warren::references {
 
 namespace {
 
-constexpr std::size_t kRowsPerJob = 256;
+constexpr Bound<std::size_t> kRowsPerJob{"referenced rows of a read", 256, 1};
 constexpr std::size_t kBytesPerJob = 1 << 20;
 constexpr std::size_t kRowOverhead = 128;
 
