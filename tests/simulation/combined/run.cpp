@@ -79,6 +79,10 @@ class Run {
     if (std::ranges::any_of(plan_.queues, [](const Queue& each) { return !!each.shovelled_to; }))
       site_.make_service = make_shovel_service;
     if (plan_.has_little_memory) site_.memory_bytes = 64 << 20;
+    // The broker copies the body of a dead letter in one piece.
+    for (const Flow& flow : plan_.flows)
+      if (flow.publishers.front().sends_oversized_message)
+        site_.large_item = broker::kCopiedRecordMax / 2;
     scene_.history.full_turn = plan_.full_turn;
     for (int spare = 0; spare < layout.spares; ++spare)
       site_.machine(layout.nodes + spare).is_spare = true;

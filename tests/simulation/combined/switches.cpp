@@ -45,7 +45,7 @@ constexpr auto kSwitchTable = std::to_array<Switch>({
     {Way::expiry, Act::second_target},
     {Way::expiry, Act::stream_target},
     {Way::expiry, Act::inert_source},
-    {Way::expiry, Act::large_letter, "One turn copies the whole body of a dead letter."},
+    {Way::expiry, Act::large_letter},
     {Way::delay, Act::purge},
     {Way::delay, Act::delete_empty_target},
     {Way::delay, Act::fail},

@@ -11,8 +11,9 @@ namespace warren::simulation {
 /// The last lane of a turn completes its share, and the last job of that lane its slice and item.
 inline constexpr WorkUnits kTurnBound = WorkLine::kTurn + 6 * kSliceOfWork;
 
-inline void check_turn_bound(const WorkLine& work) {
-  if (work.longest_turn() > kTurnBound)
+/// `large_item` is the cost of an item that the world knows to exceed a slice.
+inline void check_turn_bound(const WorkLine& work, WorkUnits large_item = 0) {
+  if (work.longest_turn() > kTurnBound + large_item)
     throw Violation{"turn",
                     "a turn has spent " + std::to_string(work.longest_turn()) + " units of work"};
 }

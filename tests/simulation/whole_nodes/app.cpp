@@ -16,7 +16,7 @@ App::App(Machine& machine, server::AppIdentity identity)
       identity_(std::move(identity)),
       loop_(machine.site.world, machine.processor, [this] {
         core_->turn();
-        check_turn_bound(core_->broker().work());
+        check_turn_bound(core_->broker().work(), machine_.site.large_item);
         check_queue_faults();
         if (Inspector* inspector = machine_.site.inspector) inspector->after_turn(machine_);
       }) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/turn/work_line.h"
 #include "cluster/lifecycle/host.h"
 #include "cluster/transport/peers/lane_codec.h"
 #include "node/config/protection_settings.h"
@@ -104,6 +105,7 @@ class Site {
   /// If this is set, it changes the options of each node, and the nodes page messages out.
   std::function<void(broker::QueueOptions&)> adjust_queues;
   std::uint64_t memory_bytes{std::uint64_t{16} << 30};  ///< of each machine
+  WorkUnits large_item{0};                              ///< See check_turn_bound().
   bool is_idle{false};                                  ///< The nodes' own clients publish nothing.
   ClientConnections* connections{nullptr};              ///< null unless a world has set it
   Inspector* inspector{nullptr};                        ///< the same
