@@ -1,5 +1,6 @@
 #pragma once
 // Records the broker's own counters of each queue, and the end of each queue, after every turn.
+// Four times a second, it also lets each served queue check its own invariants.
 
 #include <map>
 #include <memory>
@@ -26,6 +27,7 @@ class AccountWatch final : public whole_nodes::Inspector {
   struct Node {
     whole_nodes::App* app{nullptr};
     std::map<QueueId, View> views{};
+    Micros audit_at{0};
   };
 
   server::Instruments equip(const whole_nodes::Machine&, broker::BrokerOptions&) override {
