@@ -75,8 +75,8 @@ class SimulatedShovel final : private shovel::ShovelHost {
   }
 
   void restart() {
-    shovel_.stop();
-    shovel_.start(app_.steady_ms());
+    if (!std::exchange(is_draining_, true)) shovel_.drain(app_.steady_ms());
+    wake_();
   }
 
   void store_place(bool at_once) {
@@ -85,6 +85,10 @@ class SimulatedShovel final : private shovel::ShovelHost {
 
   void carry_bytes() {
     closed_.clear();
+    if (std::exchange(has_drained_, false)) {
+      is_draining_ = false;
+      shovel_.start(app_.steady_ms());
+    }
     for (const shovel::End end : {shovel::End::source, shovel::End::destination})
       if (ShovelSession* link = link_of(end).get()) carry_bytes(end, *link);
   }
@@ -142,6 +146,10 @@ class SimulatedShovel final : private shovel::ShovelHost {
                                     shovel_.status().reason);
   }
   void finished() override {}
+  void drained() override {
+    has_drained_ = true;
+    wake_();
+  }
   std::int64_t wall_s() const override { return app_.wall_ms() / 1'000; }
 
   bool can_commit_moves(const std::string& queue) const override {
@@ -177,6 +185,7 @@ class SimulatedShovel final : private shovel::ShovelHost {
   std::vector<std::unique_ptr<ShovelSession>> closed_;
   std::shared_ptr<shovel::MoveOutcome> outcome_;
   const std::shared_ptr<bool> looks_at_source_{std::make_shared<bool>()};
+  bool is_draining_{false}, has_drained_{false};
   server::PlaceRecord place_;
   shovel::Shovel shovel_;
 };
