@@ -40,7 +40,9 @@ struct Values {
   /// The error text of a declare for a value that has the right type but is not allowed. {} stands
   /// for the value.
   std::string_view refusal{};
-  bool also_as_text{false};  ///< a boolean argument also accepts "true" and "false"
+  /// A boolean argument also accepts "true" and "false", and a policy key any text that spells its
+  /// value. Configuration tools send texts for the keys that RabbitMQ 3.10 does not have.
+  bool also_as_text{false};
 };
 
 /// Which value applies when both an argument and a policy set one.

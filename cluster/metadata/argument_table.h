@@ -32,9 +32,13 @@ constexpr Values number(Kind kind, std::uint64_t least, std::uint64_t most,
                         std::string_view refusal = {}) {
   return {.kind = kind, .least = least, .most = most, .refusal = refusal};
 }
+constexpr Values or_text(Values values) {
+  values.also_as_text = true;
+  return values;
+}
 
 inline constexpr Values kAny{}, kBoolean{Kind::boolean}, kInteger{Kind::integer};
-inline constexpr Values kSwitch{.kind = Kind::boolean, .also_as_text = true};
+inline constexpr Values kSwitch = or_text(kBoolean);
 inline constexpr Values kText{Kind::text}, kShortText{Kind::text, 0, 255};
 inline constexpr Values kCount{Kind::not_negative}, kSize{Kind::positive, 1};
 inline constexpr Values kTtl =
@@ -121,30 +125,30 @@ inline constexpr QueueArgument kRows[] = {
 
     // RabbitMQ 3.10 does not know the arguments from here on. Most are not compared.
     {"x-message-deduplication",         kNotStream,  kSwitch,   {},            kArgument, risk::kDrops,
-     {"x-message-deduplication", kNotStream, kBoolean, "deduplication switch"}},
+     {"x-message-deduplication", kNotStream, kSwitch, "deduplication switch"}},
     {"x-deduplication-header",          kEvery,      kText,     {},            kArgument, risk::kDrops},
     {"x-deduplication-window",          kNotStream,  kExpiry,   {},            kArgument, risk::kDrops,
-     {"deduplication-window", kNotStream, kSize, "deduplication window in milliseconds", Operators::decide}},
+     {"deduplication-window", kNotStream, or_text(kSize), "deduplication window in milliseconds", Operators::decide}},
     {"x-delayed-retry-type",            kNotStream,  kRetry,    {},            kArgument, risk::kOrder,
      {"delayed-retry-type", kNotStream, kRetry, "delayed retry type", Operators::decide}},
     {"x-delayed-retry-min",             kNotStream,  kCount,    {},            kArgument, risk::kOrder,
-     {"delayed-retry-min", kNotStream, kCount, "delayed retry minimum", Operators::decide}},
+     {"delayed-retry-min", kNotStream, or_text(kCount), "delayed retry minimum", Operators::decide}},
     {"x-delayed-retry-max",             kNotStream,  kCount,    {},            kArgument, risk::kOrder,
-     {"delayed-retry-max", kNotStream, kCount, "delayed retry maximum", Operators::decide}},
+     {"delayed-retry-max", kNotStream, or_text(kCount), "delayed retry maximum", Operators::decide}},
     // The policy wins, so that an operator can change the order that a migration has chosen.
     {"x-requeue-to",                    kNotStream,  kEnd,      {},            kPolicy, risk::kOrder,
      {"requeue-to", kNotStream, kEnd, "end of a queue (front or back)", Operators::decide}},
     {"x-group-by",                      kNotStream,  kGroupBy,  {kNotStream}, kArgument, risk::kOrder | risk::kRefuses,
      {"group-by", kNotStream, kGroupBy, "key: use routing-key, header:NAME or group-id", Operators::decide}},
     {"x-group-window",                  kNotStream,  kGroupWindow, {kNotStream}, kArgument, risk::kOrder,
-     {"group-window", kNotStream, kGroupWindow, "number of messages (1 to 65535)", Operators::decide},
+     {"group-window", kNotStream, or_text(kGroupWindow), "number of messages (1 to 65535)", Operators::decide},
      "x-group-by", "it needs the argument x-group-by"},
     // A declare accepts a value of any type for x-consumer-timeout and x-quorum-target-group-size,
     // but only an integer has an effect.
     {"x-consumer-timeout",              kEvery,      kAny,      {},            kLower, risk::kRefuses,
      {"consumer-timeout", kEvery, kCount, "consumer timeout", Operators::lower}},
     {"x-replicas",                      kEvery,      kCopies,   {kEvery}, kArgument, risk::kFailover,
-     {"replicas", kEvery, kCopies, "number of replicas (1 to 7)", Operators::decide}},
+     {"replicas", kEvery, or_text(kCopies), "number of replicas (1 to 7)", Operators::decide}},
     {"x-quorum-target-group-size",      kEvery,      kAny,      {},            kArgument, risk::kFailover,
      {"target-group-size", kQuorum, kSize, "target group size", Operators::decide}},
     {"x-member-placement-tag",          kEvery,      kAny,      {},            kArgument, risk::kFailover,

@@ -67,6 +67,8 @@ class Tables:
     def values(self, text: str) -> Values:
         if text.isidentifier():
             text = self.definition(text)
+        if text.startswith("or_text"):
+            return self.values(fields(text)[0])
         first, *rest = fields(text) or ["Kind::any"]
         if text.startswith("one_of"):
             return Values("word", [], fields(self.definition(first)))

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "base/feature_list.h"
 #include "base/json_limits.h"
 #include "cluster/metadata/balancing_record.h"
 #include "node/broker/definitions/json_values.h"
@@ -100,6 +101,19 @@ bool is_local_change(const metadata::Command& command, const metadata::Catalogue
                        ChangeReplica, DeleteQueues>(command);
 }
 
+/// A node of release 0.8.0 would ignore the whole policy.
+Result<void> check_window_text(const metadata::PolicyDef& policy,
+                               const metadata::Catalogue& catalogue) {
+  if (catalogue.has_flag(Feature::lasting_transfers)) return {};
+  const auto definition = parse_json(policy.definition);
+  const auto* const keys = definition ? definition->if_object() : nullptr;
+  const auto* const window = keys == nullptr ? nullptr : keys->if_contains("deduplication-window");
+  if (window == nullptr || !window->is_string()) return {};
+  return make_error(Errc::invalid_argument,
+                    "deduplication-window must be a number until the feature flag "
+                    "lasting_transfers is enabled");
+}
+
 }  // namespace
 
 Result<void> check_primary(const metadata::Catalogue& catalogue) {
@@ -120,6 +134,8 @@ Result<void> check_admission(const metadata::Command& command,
                              const metadata::Catalogue& catalogue) {
   if (catalogue.cluster().site.passive() && !is_local_change(command, catalogue))
     return check_primary(catalogue);
+  if (const auto* put = std::get_if<metadata::PutPolicy>(&command))
+    if (auto known = check_window_text(put->def, catalogue); !known) return known;
   return std::visit(Admission(catalogue), command);
 }
 

@@ -66,6 +66,7 @@ constexpr std::string_view kSyncModes[] = {"manual", "automatic"};
 constexpr std::string_view kPromotions[] = {"always", "when-synced"};
 constexpr std::string_view kPersistences[] = {"memory", "disk"};
 constexpr Values kRate{Kind::rate};
+using table::or_text;
 
 /// The policy keys without a corresponding queue argument. All other keys are in the argument
 /// table.
@@ -83,7 +84,7 @@ constexpr PolicyKey kKeys[] = {
      "ha-promote-on-failure (always or when-synced)", Operators::decide},
     {"stream-filter-size-bytes", kEvery, table::number(Kind::positive, 16, 255),
      "filter size. Valid range is 16-255"},
-    {"consumer-disconnected-timeout", kEvery, table::kCount, "consumer disconnected timeout"},
+    {"consumer-disconnected-timeout", kEvery, or_text(table::kCount), "consumer disconnected timeout"},
     // For exchanges that deduplicate; check_cache() looks at the two numbers.
     {"x-cache-size", kEvery, table::kAny, "cache size"},
     {"x-cache-ttl", kEvery, table::kAny, "cache TTL"},
@@ -93,13 +94,13 @@ constexpr PolicyKey kKeys[] = {
     {"federation-upstream-pattern", kEvery, table::kText, "federation upstream pattern"},
     {"confirm-after", kEvery, table::one_of(kConfirmClasses), "confirm-after value",
      Operators::decide},
-    {"min-confirm-discs", kEvery, table::number(Kind::positive, 1, 7), "number of discs (1 to 7)",
+    {"min-confirm-discs", kEvery, or_text(table::number(Kind::positive, 1, 7)), "number of discs (1 to 7)",
      Operators::decide},
-    {"max-delivery-rate", kNotStream, kRate, "number of deliveries a second above 0",
+    {"max-delivery-rate", kNotStream, or_text(kRate), "number of deliveries a second above 0",
      Operators::lower},
-    {"max-unacked", kNotStream, table::kSize, "whole number of messages above 0", Operators::lower},
-    {"protected", kEvery, table::kBoolean, "protection (true or false)", Operators::decide},
-    {"stuck-after", kEvery, table::kCount, "number of milliseconds", Operators::decide},
+    {"max-unacked", kNotStream, or_text(table::kSize), "whole number of messages above 0", Operators::lower},
+    {"protected", kEvery, table::kSwitch, "protection (true or false)", Operators::decide},
+    {"stuck-after", kEvery, or_text(table::kCount), "number of milliseconds", Operators::decide},
 };
 
 const PolicyKey* find_key(std::string_view name) {
@@ -111,17 +112,10 @@ const PolicyKey* find_key(std::string_view name) {
   return nullptr;
 }
 
-/// Configuration tools send texts, and convert only the keys of RabbitMQ that they know. Those keys
-/// refuse a text, as they do in RabbitMQ.
-constexpr std::string_view kKeysTakingTexts[] = {
-    "consumer-disconnected-timeout", "delayed-retry-max", "delayed-retry-min", "group-window",
-    "max-delivery-rate", "max-unacked", "min-confirm-discs", "protected", "replicas", "stuck-after",
-    "x-message-deduplication"};
-
 /// The number or switch that the value spells, if it is a text and the key takes such texts.
-std::optional<value> value_in_text(std::string_view key, const value& v) {
+std::optional<value> value_in_text(const PolicyKey& key, const value& v) {
   constexpr std::size_t kLongest = 32;
-  if (!v.is_string() || std::ranges::count(kKeysTakingTexts, key) == 0) return std::nullopt;
+  if (!v.is_string() || !key.values.also_as_text) return std::nullopt;
   const std::string_view text = v.get_string();
   if (text.size() > kLongest || text.find_first_of(" \t\r\n") != text.npos) return std::nullopt;
   boost::system::error_code error;
@@ -216,7 +210,7 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
                                is_operator ? " for an operator policy" : ""));
   for (auto& [name, v] : *object) {
     const PolicyKey* key = find_key({name.data(), name.size()});
-    const std::optional<value> spelled = value_in_text(key->name, v);
+    const std::optional<value> spelled = value_in_text(*key, v);
     if (!accepts(key->values, spelled ? *spelled : v))
       return refused(fmt::format("{} is not a valid {} ({})", warren::json_text(v), key->noun,
                                  key->name));

@@ -4,7 +4,10 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "node/broker/policies/policy_index.h"
+#include "node/broker/policies/policy_keys.h"
 
 namespace warren::broker {
 namespace {
@@ -395,6 +398,22 @@ TEST(PolicyTextTest, ATextIsCheckedAndMergedAsTheValueThatItSpells) {
         R"({"max-delivery-rate":"1e999"})", R"({"protected":"1"})", R"({"protected":"yes"})",
         R"({"max-length":"5"})"})
     EXPECT_FALSE(validate_policy(policy("p", wrong))) << wrong;
+}
+
+TEST(PolicyTextTest, EachNumberOrSwitchThatToolsDoNotConvertMayBeAText) {
+  const std::set<std::string_view> of_rabbitmq{
+      "consumer-timeout", "delivery-limit", "expires", "ha-sync-batch-size", "initial-cluster-size",
+      "max-in-memory-bytes", "max-in-memory-length", "max-length", "max-length-bytes", "message-ttl",
+      "queue-version", "stream-filter-size-bytes", "stream-max-segment-size-bytes", "target-group-size"};
+  for (const metadata::PolicyKey* key : policy_keys()) {
+    using enum metadata::Values::Kind;
+    const auto kind = key->values.kind;
+    if (kind == boolean || kind == integer || kind == not_negative || kind == positive || kind == rate) {
+      EXPECT_NE(key->values.also_as_text, of_rabbitmq.contains(key->name)) << key->name;
+    }
+  }
+  const PolicyDef user = policy("p", R"({"deduplication-window":"600000"})");
+  EXPECT_EQ(effective_settings(queue("q"), &user, nullptr).deduplication_window_ms, 600'000);
 }
 
 TEST(PacePolicyTest, ALimitMustBeANumberAboveZero) {
