@@ -305,8 +305,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   std::shared_ptr<QueueEndpoint> find_vacancy(metadata::QueueUid uid) override { return queue_deleter_.vacancies().find(uid); }
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
-  MessageKey fingerprint_of(const MessageView& message, std::uint32_t tag) const override {
-    return publish_fingerprint(message, {(tag & kTagOfStomp) != 0, options().stamp_time.has_value(), options().stamp_node.has_value()});
+  PublishDigest digest_of(const MessageView& message, PublisherTraits traits) const override {
+    return publish_digest(message, {traits, options().stamp_time.has_value(), options().stamp_node.has_value(), has_lasting_transfers()});
   }
   bool awaits_letters_of(metadata::QueueUid uid) const override { return queue_deleter_.debts().is_awaited(uid); }
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }

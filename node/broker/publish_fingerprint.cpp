@@ -4,8 +4,10 @@
 #include <string>
 #include <string_view>
 
+#include "node/broker/reply_registry.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/message/conversion.h"
+#include "node/message/delivery_mark.h"
 #include "node/message/properties.h"
 
 namespace warren::broker {
@@ -58,29 +60,53 @@ bool has_header(std::string_view headers, std::string_view name) {
   return false;
 }
 
+/// The broker gives each channel another one. AMQP 1.0 puts a path in front of it.
+bool is_direct_reply_address(std::string_view text) {
+  return text.find(kReplyToPrefix) != std::string_view::npos;
+}
+
 }  // namespace
 
-MessageKey publish_fingerprint(const MessageView& message, VaryingHeaders varying) {
-  const std::string native = message.has_native() ? native_identity(message.native()) : "";
+PublishDigest publish_digest(const MessageView& message, VaryingHeaders varying) {
+  PublishDigest digest{.is_marked = has_delivery_mark(message.props(), native_of(message))};
+  const bool is_shovelled = varying.publisher.role == PublisherTraits::Role::shovel;
+  const auto is_chosen = [&](std::string_view name) {
+    // The broker adds the counts to a redelivery, which its consumer may then pass on again.
+    const bool is_count = name == "x-delivery-count" || name == "x-acquired-count";
+    const bool is_stamp =
+        varying.has_lasting_transfers && (is_library_stamp(name) || is_direct_reply_address(name) ||
+                                          (is_count && (digest.is_marked || is_shovelled)));
+    digest.has_stamps |= is_stamp;
+    return !is_stamp;
+  };
+  const NativeIdentity native =
+      message.has_native() ? native_identity(message.native(), is_chosen) : NativeIdentity();
   amqp::PropertiesScan scan;
-  if (!amqp::scan_properties(message.props(), scan) || (scan.message_id.empty() && native.empty()))
+  if (!amqp::scan_properties(message.props(), scan) ||
+      (scan.message_id.empty() && native.message_id.empty()))
     return {};
+  digest.id = routing::stable_hash(native.message_id, routing::stable_hash(scan.message_id, 0));
+  if (is_direct_reply_address(scan.reply_to) && !is_chosen(scan.reply_to)) scan.reply_to = kReplyTo;
   FingerprintHash hash;
+  // A shovel may bring back a message that the queue has had, so it repeats only its own kind.
+  if (is_shovelled) hash.add("shovel");
   hash.add(message.body());
-  hash.add_table(scan.headers, [varying](std::string_view name) {
-    return !(varying.of_stomp && (name == "receipt" || name == "transaction")) &&
+  hash.add_table(scan.headers, [&](std::string_view name) {
+    return !(varying.publisher.is_stomp && is_stomp_stamp(name)) &&
            !(varying.time_stamp && name == "timestamp_in_ms") &&
-           !(varying.node_stamp && name == "x-routed-by");
+           !(varying.node_stamp && name == "x-routed-by") && is_chosen(name);
   });
   const bool is_stamped = varying.time_stamp && has_header(scan.headers, "timestamp_in_ms");
   hash.add(is_stamped ? 0 : scan.timestamp, std::uint64_t{scan.delivery_mode} << 8 | scan.priority);
-  if (message.has_native()) hash.add(native.empty() ? message.native().bytes : native);
+  if (message.has_native())
+    hash.add(native.bytes.empty() ? message.native().bytes : std::string_view(native.bytes));
   for (const std::string_view text :
        {message.exchange(), message.routing_key(), scan.content_type, scan.content_encoding,
         scan.correlation_id, scan.reply_to, scan.expiration, scan.type, scan.user_id, scan.app_id,
         scan.cluster_id, scan.message_id})
     hash.add(text);
-  return hash.key();
+  digest.content = hash.key();
+  return digest;
 }
 
 }  // namespace warren::broker

@@ -5,16 +5,18 @@
 
 namespace warren::broker {
 
-/// The headers that differ between the attempts of a publisher.
+/// The facts that decide which headers differ between the attempts of a publisher.
 struct VaryingHeaders {
-  bool of_stomp{false};    ///< `receipt` and `transaction`
+  PublisherTraits publisher{};
   bool time_stamp{false};  ///< which the nodes add, together with the property `timestamp`
   bool node_stamp{false};
+  /// Without it, only the headers that release 0.8.0 has left out are left out. Such a leader marks
+  /// no deliveries, so a tracer's header may be all that tells a job's retry from its original.
+  bool has_lasting_transfers{true};
 };
 
-/// A hash of the message's exchange, routing key, properties and body. The log stores it, so it
-/// must never change. The order of the headers does not matter. It is MessageKey() for a message
-/// without a message id.
-MessageKey publish_fingerprint(const MessageView& message, VaryingHeaders varying);
+/// Hashes the message's exchange, routing key, body, and the properties that its application has
+/// chosen. The log stores the hash, so it must never change. The order of headers does not matter.
+PublishDigest publish_digest(const MessageView& message, VaryingHeaders varying);
 
 }  // namespace warren::broker

@@ -223,6 +223,7 @@ MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::s
       outage_.has_routes = outage_.has_routes || !is_available;
       if (is_available || outage_.is_unconfirmed) {
         route.held = t->queue->def().delays && (route.targets.empty() || route.held);
+        route.is_partly_held |= t->queue->def().delays;
         route.targets.push_back(t);
       } else {
         route.unreachable = true;

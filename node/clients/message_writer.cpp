@@ -80,7 +80,7 @@ Result<void> MessageWriter::begin(std::string_view props, std::uint64_t body_siz
   open_.native_room = 0;
   const amqp::PropertiesScan& scan = checked_.scan();
   if (route_ == &own_route_ || scan.has_extra_keys || options.stamp_time || options.stamp_node ||
-      scan.reply_to == kReplyTo || native != nullptr) [[unlikely]]
+      scan.reply_to == kReplyTo || native != nullptr || route_->is_partly_held) [[unlikely]]
     return begin_changed(props, native);
   return open_record(props);
 }
@@ -107,6 +107,8 @@ Result<void> MessageWriter::begin_changed(std::string_view props, const NativeSe
   };
   if (scan.has_extra_keys && !route_->held && !awaits_bindings())
     if (auto stripped = without_bcc(props)) props = changed = std::move(*stripped);
+  if (route_->is_partly_held)
+    if (auto held = role_.properties_to_hold(props, native)) props = changed = std::move(*held);
   if (broker.options().stamp_time || broker.options().stamp_node)
     props = changed = with_stamps(broker, props);
   if (scan.reply_to == kReplyTo) {
@@ -234,6 +236,8 @@ MessageWriter::Outcome MessageWriter::finish() {
 
 MessageWriter::Outcome MessageWriter::hand_over(const Route& route) {
   const RecordRef ref{batch_->count++, open_.offset};
+  if (batch_->has_ids && batch_->traits.role == PublisherTraits::Role::unknown)
+    batch_->traits = role_.begin_batch(batch_->in_tx);
   if (ClientSession* client = caller_.connection())
     caller_.broker().flow().count_copies(client->flow, route.targets.size());
   if (route.counts) route.counts->add(route.targets.size());
@@ -444,7 +448,10 @@ std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost
   const bool awaits_confirm = !batch.is_abandoned() && !batch.is_unconfirmed && !batch.is_stored;
   const bool is_late = awaits_confirm && order().is_input_late(caller_);
   if (awaits_confirm) batch.order_guard = outage_.order;
-  if (batch.has_ids) batch.publisher_tag = order().current_tag();
+  if (batch.has_ids)
+    for (const Target* t : dirty_) role_.note_target(batch.traits, t->queue->def().uid);
+  if (role_.is_settling()) [[unlikely]]
+    batch.traits.role = PublisherTraits::Role::mover;
   FlowControl& flow = caller_.broker().flow();
   // Late input is judged at once.
   const FanOuts::Source source{batch, is_late ? 1 : dirty_.size(), caller_.connection(),

@@ -20,6 +20,7 @@
 #include "node/clients/checked_properties.h"
 #include "node/clients/publish_targets.h"
 #include "node/clients/publisher_order.h"
+#include "node/clients/publisher_role.h"
 
 namespace warren::broker {
 
@@ -78,6 +79,8 @@ class MessageWriter final {
   }
   /// Decides about the messages with confirms that a fault has delayed.
   PublisherOrder& order();
+  /// A protocol whose channels also consume calls PublisherRole::watch.
+  PublisherRole& role() { return role_; }
   /// The protocol calls Caller::charge_rate itself, because its messages reach the writer late.
   void leave_rate_to_protocol() { charges_rate_ = false; }
   /// While `token` is not empty, it replaces the reply-to property of a direct reply-to request.
@@ -197,6 +200,7 @@ class MessageWriter final {
     std::string reply_token;     // direct reply-to instead of queues
     bool unreachable{false};     // a queue's node is down; it is skipped and confirms are nacks
     bool held{false};            // by a delayed exchange, until it is due
+    bool is_partly_held{false};  // the same for at least one of its targets
     mutable bool unsure{false};  // unroutable, but this node has no majority to be sure
     std::vector<metadata::QueueUid> skipped;  // the unavailable queues
     std::shared_ptr<ExchangeCounts> counts;
@@ -263,6 +267,7 @@ class MessageWriter final {
   Caller& caller_;
   bool charges_rate_{true};
   OutageMode outage_;
+  PublisherRole role_{caller_};
   BatchPublisher& publisher_;
   std::shared_ptr<BatchPublisher> shared_publisher_;
   const std::string* reply_token_{nullptr};

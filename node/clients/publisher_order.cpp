@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "cluster/metadata/session_queues.h"
 #include "node/broker/obeyed_settings.h"
-#include "node/broker/routing/stable_hash.h"
 #include "node/clients/caller.h"
 
 namespace warren::broker {
@@ -21,9 +20,7 @@ const ClientSession* find_client_session(Broker& broker, std::uint64_t id) {
 
 PublisherOrder::PublisherOrder(const Caller& caller)
     : broker_(caller.broker()),
-      connection_(caller.connection() == nullptr ? 0 : caller.connection()->id()),
-      is_stomp_(connection_ != 0 &&
-                std::string_view(caller.connection()->protocol().label) == "stomp") {}
+      connection_(caller.connection() == nullptr ? 0 : caller.connection()->id()) {}
 
 void PublisherOrder::watch_request(std::function<bool()> has_left, bool has_given_up) {
   has_request_ended_ = std::move(has_left);
@@ -52,17 +49,6 @@ bool PublisherOrder::has_publisher_left() const {
 
 bool PublisherOrder::may_publisher_have_moved() const {
   return is_resumable_ && !broker_.env().freshness().is_current;
-}
-
-std::uint32_t PublisherOrder::current_tag() {
-  if (tag != 0 && !is_exempt_) return tag;
-  if (connection_ == 0) return 0;
-  if (is_exempt_) return kExemptTag;
-  const std::uint64_t node =
-      routing::stable_mix(broker_.options().self) + broker_.pipes().incarnation();
-  const auto scattered = static_cast<std::uint32_t>(
-      routing::stable_mix(routing::stable_mix(node) + broker_.next_holder()));
-  return tag = (scattered & ~kTagOfStomp) | (is_stomp_ ? kTagOfStomp : 0U) | 1U;
 }
 
 void PublisherOrder::refuse(PublishBatch& batch, std::span<const RecordRef> records,

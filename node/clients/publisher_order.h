@@ -28,11 +28,6 @@ class PublisherOrder final : public OrderGuard,
   /// Whether the messages that the caller publishes now are late already.
   bool is_input_late(const Caller& caller) const;
 
-  /// The value for PublishBatch::publisher_tag.
-  std::uint32_t current_tag();
-  /// While this is set, no deduplication window drops the messages.
-  void set_exempt(bool is_exempt) { is_exempt_ = is_exempt; }
-
   bool protects(const metadata::QueueDef& queue) const override;
   bool has_publisher_left() const override;
   bool may_publisher_have_moved() const override;
@@ -42,8 +37,6 @@ class PublisherOrder final : public OrderGuard,
  private:
   Broker& broker_;
   const std::uint64_t connection_;  ///< 0 for a request
-  const bool is_stomp_;
-  bool is_exempt_{false};
   std::function<bool()> has_request_ended_;
   bool is_request_given_up_{false};
   bool is_resumable_{false};

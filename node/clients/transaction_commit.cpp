@@ -20,6 +20,15 @@ void release_large_bodies(KeptPublishes& messages) {
       kept.block = copy_record(MessageView(kept.block->data()), {.without_content = true});
 }
 
+/// The targets are not known yet, so a channel that holds any delivery counts as a worker.
+PublisherTraits traits_of_commit(const TransactionCommit::Links& links) {
+  PublisherRole role(links.caller);
+  role.watch(links.deliveries);
+  PublisherTraits traits = role.begin_batch(true);
+  links.deliveries.each_held_queue([&](metadata::QueueUid uid) { role.note_target(traits, uid); });
+  return traits;
+}
+
 }  // namespace
 
 /// The failures that RabbitMQ also reports begin with its words, which programs may look for.
@@ -158,8 +167,7 @@ bool TransactionCommit::take_settlements() {
   if (source) {
     atomic_->settle(source, std::move(settlements));
   } else {
-    PublisherOrder& order = links_.writer.order();
-    atomic_->set_publisher(order.shared_from_this(), order.current_tag());
+    atomic_->set_publisher(links_.writer.order().shared_from_this(), traits_of_commit(links_));
   }
   return true;
 }
@@ -226,12 +234,9 @@ void TransactionCommit::on_result(CommitResult result) {
 
 // ---- publishes, and then settlements ------------------------------------------------------------
 
-/// The messages of a worker may be retries, which equal the jobs that it settles.
 void TransactionCommit::publish_some() {
   if (messages_.empty()) return;
-  links_.writer.order().set_exempt(links_.deliveries.kept_count() != 0);
   links_.writer.publish_kept(messages_, links_.returned, is_stored_);
-  links_.writer.order().set_exempt(false);
 }
 
 void TransactionCommit::await(const PublishBatchRef& batch) {

@@ -28,6 +28,7 @@
 #include "node/control/repair/faulty_queues.h"
 #include "node/control/resources/publisher_waits.h"
 #include "node/control/views/explanation.h"
+#include "node/control/views/queue_account.h"
 #include "node/control/zone_report.h"
 #include "node/message/message.h"
 #include "node/message/properties.h"
@@ -202,6 +203,7 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
     notes.emplace_back("it ignores x-requeue-to, because its message groups return a message to the front");
   if (facts.groups && facts.groups->look_ahead.tally.without_key != 0 && !facts.groups->look_ahead.tally.suggests_mistake())
     notes.push_back(missing_key_text(facts.groups->look_ahead));
+  for (auto& note : deduplication_notes(stats.account)) notes.push_back(std::move(note));
   if (stats.waiting_commits != 0)
     why.reasons.push_back(fmt::format("{} committed transactions wait here for a target queue that is unavailable; their deliveries count as unacknowledged", stats.waiting_commits));
   bool is_sound = why.reasons.empty() && discs.warning.empty();

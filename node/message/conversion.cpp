@@ -70,9 +70,10 @@ std::string_view native_group_key(const NativeSection& native, const GroupBy& by
   return find_key == nullptr ? std::string_view() : find_key(native.bytes, by, scratch);
 }
 
-std::string native_identity(const NativeSection& native) {
+NativeIdentity native_identity(const NativeSection& native,
+                               const NativeIdentity::IsCompared& is_compared) {
   const auto identity = converter_of(native.format).identity;
-  return identity == nullptr ? std::string() : identity(native.bytes);
+  return identity == nullptr ? NativeIdentity() : identity(native.bytes, is_compared);
 }
 
 RoutingProperties::RoutingProperties(std::string_view stored, std::string_view headers,

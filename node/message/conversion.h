@@ -2,6 +2,7 @@
 // Converts the properties of a message between protocols. A message is stored as its publisher sent
 // it, and is converted when a consumer of another protocol, or an exchange, needs its properties.
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +13,17 @@
 
 namespace warren::broker {
 
+/// The parts of a native section that a deduplication window compares.
+struct NativeIdentity {
+  /// Takes the name of an entry in a map, or a reply address.
+  using IsCompared = std::function<bool(std::string_view)>;
+
+  std::string_view message_id;  ///< as it is encoded; empty if the section has none
+  /// These are equal for sections that differ only in the order of their maps. Logs store their
+  /// hash, so they must never change.
+  std::string bytes;
+};
+
 /// The conversions of one native format. None may fail: a value that the other side cannot
 /// represent is left out. `to_basic` must cope with any bytes.
 struct NativeConverter {
@@ -20,9 +32,8 @@ struct NativeConverter {
   /// Finds a header or the group-id in place, with the text that group_key() describes.
   std::string_view (*group_key)(std::string_view section, const GroupBy& by,
                                 std::string& scratch){nullptr};
-  /// Returns bytes that are equal for sections that differ only in the order of their maps. They
-  /// are empty if the section has no message id. Logs store their hash, so they must never change.
-  std::string (*identity)(std::string_view section){nullptr};
+  NativeIdentity (*identity)(std::string_view section,
+                             const NativeIdentity::IsCompared& is_compared){nullptr};
 };
 
 /// Sets the converter of a format for the whole process. Requires: no other thread converts.
@@ -41,8 +52,9 @@ std::string section_for(NativeFormat format, const MessageView& message);
 std::string_view native_group_key(const NativeSection& native, const GroupBy& by,
                                   std::string& scratch);
 
-/// As NativeConverter::identity. It is empty in a format without message ids.
-std::string native_identity(const NativeSection& native);
+/// The result is empty for a section without a message id.
+NativeIdentity native_identity(const NativeSection& native,
+                               const NativeIdentity::IsCompared& is_compared);
 
 /// The properties by which exchanges route a message. Without a native section, these are the
 /// given views and nothing is copied.

@@ -241,8 +241,8 @@ void AtomicCommit::send_piece() {
     if (!anchor) return finish(CommitResult::stored);
   }
   const std::size_t first = std::exchange(sent_.messages, end_of_piece());
-  BlockRef block = pack_parcel(std::span(messages_).subspan(first, sent_.messages - first),
-                               publisher_tag_, links_.clock.wall_ms());
+  BlockRef block = pack_parcel(std::span(messages_).subspan(first, sent_.messages - first), traits_,
+                               links_.clock.wall_ms());
   links_.work.budget().pay(kMicrosecondOfWork + std::ssize(block->bytes()) / 4);
   for (std::size_t n = first; n < sent_.messages; ++n) messages_[n].block.reset();
   CommitPiece piece{commit_id(links_.node, links_.heir), sent_.pieces++, false, is_by_operator_,
@@ -260,7 +260,7 @@ void AtomicCommit::send(QueueEndpoint& queue, BlockRef block, std::span<const Re
   batch->block = std::move(block);
   batch->count = static_cast<std::uint32_t>(records.size());
   batch->terms = std::make_shared<const PublishTerms>(std::move(terms));
-  batch->publisher_tag = publisher_tag_;
+  batch->traits = traits_;
   batch->begun_ms = links_.clock.steady_ms();
   if (has_sent_decision_) batch->order_guard = guard_;
   anchor_uid_ = queue.def().uid;

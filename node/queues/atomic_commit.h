@@ -60,10 +60,10 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   /// returns to its queue if the only target of its message is deleted, and the result is
   /// `unknown`. The commit of an operator is always a move.
   void declare_move() { is_move_ = true; }
-  /// For a commit without settlements, as PublishBatch::order_guard and publisher_tag.
-  void set_publisher(std::shared_ptr<OrderGuard> guard, std::uint32_t tag) {
+  /// For a commit without settlements, as PublishBatch::order_guard and traits.
+  void set_publisher(std::shared_ptr<OrderGuard> guard, PublisherTraits traits) {
     guard_ = std::move(guard);
-    publisher_tag_ = tag;
+    traits_ = traits;
   }
   bool empty() const { return messages_.empty() && settlements_.empty(); }
   /// Whether the guard protects the order in some target.
@@ -109,7 +109,7 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   std::weak_ptr<QueueEndpoint> source_;  // The queues own the batches that own this object.
   std::vector<CommitSettlement> settlements_;
   std::shared_ptr<OrderGuard> guard_;
-  std::uint32_t publisher_tag_{0};
+  PublisherTraits traits_;
   std::weak_ptr<QueueEndpoint> anchor_;
   metadata::QueueUid anchor_uid_{0};
   Done done_;

@@ -203,8 +203,8 @@ class Queues final : public QueueHost,
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override {
     return links_.owner.key_of(queue, message);
   }
-  MessageKey fingerprint_of(const MessageView& message, std::uint32_t tag) const override {
-    return links_.owner.fingerprint_of(message, tag);
+  PublishDigest digest_of(const MessageView& message, PublisherTraits traits) const override {
+    return links_.owner.digest_of(message, traits);
   }
   void want_delete(QueueEndpoint& queue, std::string_view) override {
     links_.owner.unused(queue.def().uid);

@@ -42,10 +42,10 @@ class QueuesOwner {
   /// letter also goes to the `awaited` queues, whatever the bindings say by now.
   virtual Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason,
                            bool tell, std::span<const metadata::QueueUid> awaited = {}) = 0;
-  /// As QueueHost::due_ms, key_of and fingerprint_of.
+  /// As QueueHost::due_ms, key_of and digest_of.
   virtual Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const = 0;
   virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;
-  virtual MessageKey fingerprint_of(const MessageView& message, std::uint32_t tag) const = 0;
+  virtual PublishDigest digest_of(const MessageView& message, PublisherTraits traits) const = 0;
   /// As QueueHost::holds_queues.
   virtual bool holds_queues() const = 0;
   virtual bool has_other_members() const = 0;

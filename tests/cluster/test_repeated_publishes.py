@@ -2,11 +2,12 @@
 
 import itertools
 import json
+import re
 import time
 
 from harness import case, check, closes, eq, shows, until
-from jobs import (KINDS, PERSISTENT, PLUGINS, AmqpWorker, await_lengths, await_rest, dead_letters_to, declare,
-                  fill, ready, wire)
+from jobs import (KINDS, ONE_COPY, PERSISTENT, PLUGINS, AmqpWorker, await_lengths, await_rest,
+                  dead_letters_to, declare, fill, ready, wire)
 from test_amqp10_failover import amqp10, message
 from test_http import ask
 from test_stomp_failover import stomp
@@ -22,6 +23,11 @@ def named(name, **more):
     return {**PERSISTENT, "message_id": name, **more}
 
 
+def stamp():
+    """The headers that a tracer gives to one attempt."""
+    return {"traceparent": f"span-{next(RECEIPTS)}", "X-B3-SpanId": str(next(RECEIPTS))}
+
+
 def confirming(bed, node="n1"):
     channel = wire(bed, node)
     channel.confirm()
@@ -30,12 +36,13 @@ def confirming(bed, node="n1"):
 
 def publish(bed, node, name, queue="q"):
     """Like the next three functions, it publishes on a new connection. The name is both id and body."""
-    eq(confirming(bed, node).publish_confirmed("", queue, name, named(name)), "ack")
+    eq(confirming(bed, node).publish_confirmed("", queue, name, named(name, headers=stamp())), "ack")
 
 
 def publish_amqp10(bed, node, name, queue):
     client = amqp10(bed, node)
-    payload = message(name.encode(), header={"durable": True}, properties={"message_id": name})
+    payload = message(name.encode(), header={"durable": True}, properties={"message_id": name},
+                      application=stamp())
     eq(client.publish(client.sender(f"/queues/{queue}"), payload).kind, "accepted")
 
 
@@ -43,12 +50,13 @@ def publish_stomp(bed, node, name, queue):
     """Libraries number their receipts, so a repetition asks for another one."""
     client = stomp(bed, node)
     client.send("SEND", {"destination": f"/amq/queue/{queue}", "persistent": "true", "amqp-message-id": name,
-                         "receipt": next(RECEIPTS)}, name)
+                         "receipt": next(RECEIPTS), **stamp()}, name)
     client.expect("RECEIPT")
 
 
 def publish_http(bed, node, name, queue):
-    request = {"routing_key": queue, "payload": name, "payload_encoding": "string", "properties": named(name)}
+    request = {"routing_key": queue, "payload": name, "payload_encoding": "string",
+               "properties": named(name, headers=stamp())}
     eq(ask(bed, node, "POST", "exchanges/%2F/amq.default/publish", request).json, {"routed": True})
 
 
@@ -57,6 +65,13 @@ PUBLISHERS = {"amqp": publish, "amqp10": publish_amqp10, "stomp": publish_stomp,
 
 def windowed(bed, arguments=None, queue="q", window_ms=LONG_MS):
     return declare(bed, "n1", queue, {"x-deduplication-window": window_ms, **(arguments or {})})
+
+
+def delayed(bed):
+    channel = windowed(bed)
+    channel.exchange("later", "x-delayed-message", {"x-delayed-type": "direct"}, durable=True)
+    channel.bind("q", "later", "q")
+    return channel
 
 
 def set_window(bed, value, code=0):
@@ -116,7 +131,7 @@ def test_only_a_queue_with_the_policy_key_drops_repetitions(bed, kind):
         return len(bed.drain("n1", "q"))
     declare(bed, "n1", "q", kind)
     eq(copies("before"), 2)
-    set_window(bed, LONG_MS)
+    set_window(bed, str(LONG_MS))  # as Puppet sends it
     eq(copies("meanwhile"), 1)
     bed.ctl("n1", "clear_policy", "window")
     eq(copies("meanwhile"), 2)
@@ -144,16 +159,69 @@ def test_a_repetition_on_a_new_channel_or_in_a_commit_without_settlements_is_dro
 
 
 @case(**ONE_NODE)
-def test_a_channel_may_repeat_its_own_message_until_it_gets_a_nack(bed):
+def test_a_channel_that_repeats_its_own_message_stores_it_once(bed):
     windowed(bed)
-    declare(bed, "n1", "full", {"x-max-length": 0, "x-overflow": "reject-publish"})
     channel = confirming(bed)
     for _ in range(2):
-        eq(channel.publish_confirmed("", "q", "m", named("m")), "ack")
-    eq(bed.drain("n1", "q"), ["m", "m"])
-    eq(channel.publish_confirmed("", "full", "other", PERSISTENT), "nack")
-    eq(channel.publish_confirmed("", "q", "m", named("m")), "ack")
-    eq(bed.drain("n1", "q"), [], "after the nack")
+        for _ in range(3):
+            channel.publish("", "q", "m", named("m"))
+        eq(channel.wait_confirms()[1], set(), "refused messages")
+    eq(channel.publish_confirmed("", "q", "other", named("m")), "ack")
+    said = bed.ctl("n1", "explain", "queue", "q", code=None).text
+    shows(said, "has dropped 5 repetitions")
+    shows(said, "1 messages had the message_id of an earlier one")
+    eq(bed.drain("n1", "q"), ["m", "other"])
+
+
+@case(**ONE_NODE)
+def test_a_repetition_is_refused_together_with_its_original(bed):
+    windowed(bed, {"x-max-length": 0, "x-overflow": "reject-publish"})
+    channel = confirming(bed)
+    for _ in range(50):
+        channel.publish("", "q", "m", named("m"))
+    eq(channel.wait_confirms()[0], set(), "confirmed messages")
+
+
+@case(**ONE_NODE)
+def test_a_repetition_with_another_direct_reply_address_is_dropped(bed):
+    windowed(bed)
+    for _ in range(2):
+        channel = confirming(bed)
+        channel.consume("amq.rabbitmq.reply-to", no_ack=True)
+        eq(channel.publish_confirmed("", "q", "m", named("m", reply_to="amq.rabbitmq.reply-to")), "ack")
+    eq(bed.drain("n1", "q"), ["m"])
+
+
+@case(**ONE_NODE, env=PLUGINS)
+def test_a_repetition_through_an_exchange_that_delays_is_dropped(bed):
+    channel = delayed(bed)
+    for name in ("m", "m", "last"):
+        properties = named(name, headers={"x-delay": 50, **stamp()})
+        eq(confirming(bed).publish_confirmed("later", "q", name, properties), "ack")
+        client = stomp(bed, "n1")
+        client.send("SEND", {"destination": "/exchange/later/q", "amqp-message-id": name, "x-delay": 50,
+                             "receipt": next(RECEIPTS)}, name + " of STOMP")
+        client.expect("RECEIPT")
+    until(lambda: ready(channel, "q") >= 4, "the messages are due")
+    eq(bed.drain("n1", "q"), ["m", "m of STOMP", "last", "last of STOMP"])
+
+
+@case(1, weight=8, oracle=False, conf="total_memory_available_override_value = 256MiB")
+def test_the_fingerprints_of_many_queues_keep_to_their_share(bed):
+    channel = confirming(bed)
+    for number in range(400):
+        channel.declare(f"q{number}", {"x-deduplication-window": LONG_MS, "x-max-length": 0}, durable=True)
+        channel.bind(f"q{number}", "amq.fanout", "")
+    for number in range(1000):
+        channel.publish("amq.fanout", "", "m", named(str(number)))
+        while channel.published % 50 == 0 and channel.wait("basic.ack").delivery_tag < channel.published:
+            pass
+
+    def megabytes():
+        text = bed.ctl("n1", "memory_breakdown", "--unit", "mb", tool="rabbitmq-diagnostics").text
+        line = next(line for line in text.splitlines() if "fingerprints uses" in line)
+        return [float(number) for number in re.findall(r"\d+(?:\.\d+)?", line)][:2]
+    until(lambda: 0 < megabytes()[0] <= megabytes()[1], "the use is within the share", last=megabytes)
 
 
 @case(1, weight=40, long=True, oracle=False)
@@ -199,9 +267,12 @@ def test_a_refused_message_arrives_when_it_is_repeated(bed, kind):
 def test_equal_dead_letters_arrive_and_so_do_messages_that_are_sent_back(bed):
     channel = windowed(bed, dead_letters_to("dead"))
     windowed(bed, queue="dead")
-    publisher = confirming(bed)
-    for _ in range(2):
-        eq(publisher.publish_confirmed("", "q", "m", named("m")), "ack")
+    publish(bed, "n1", "m")
+    worker = confirming(bed)
+    job = worker.get("q")
+    eq(worker.publish_confirmed("", "q", "m", named("m")), "ack")
+    worker.nack(job.delivery_tag, requeue=True)
+    until(lambda: ready(channel, "q") == 2, "the job has returned")
     for _ in range(2):
         channel.nack([channel.get("q") for _ in range(2)][-1].delivery_tag, multiple=True, requeue=False)
         await_lengths(bed, "n1", q=0, dead=2)
@@ -209,14 +280,75 @@ def test_equal_dead_letters_arrive_and_so_do_messages_that_are_sent_back(bed):
         await_lengths(bed, "n1", q=2, dead=0)
 
 
+def take(channel, queue="q"):
+    return until(lambda: channel.get(queue), f"{queue} has a job")
+
+
+@case(weight=4, oracle=False, table=KINDS)
+def test_a_job_that_a_worker_publishes_again_arrives_once_also_after_a_failover(bed, kind):
+    windowed(bed, kind)
+    bed.await_copies("n1")
+    publish(bed, "n2", "job")
+    worker = wire(bed, "n2")
+    for attempt in range(4):
+        job = take(worker)
+        worker.ack(job.delivery_tag)
+        if attempt == 2:
+            bed["n1"].kill()
+            bed.await_leaders("n2")
+        for _ in range(2):
+            eq(confirming(bed, "n3").publish_confirmed("", "q", job.body, job.props), "ack")
+        publish(bed, "n3", "job")
+        await_lengths(bed, "n2", q=1)
+
+
+@case(**ONE_NODE, table={"at_once": "", "delayed": "later"})
+def test_a_job_arrives_whose_worker_builds_its_properties_anew(bed, exchange):
+    delayed(bed)
+    worker, properties = confirming(bed), named("job", headers={"x-delay": 10})
+    eq(worker.publish_confirmed(exchange, "q", "job", properties), "ack")
+    for _ in range(3):
+        job = take(worker)
+        eq(worker.publish_confirmed(exchange, "q", "job", properties), "ack")
+        worker.ack(job.delivery_tag)
+    await_rest(bed, "n1")
+    await_lengths(bed, "n1", q=1)
+
+
+@case(**ONE_NODE, env=PLUGINS)
+def test_a_job_arrives_that_a_worker_of_amqp10_or_stomp_publishes_again(bed):
+    windowed(bed)
+    publish_amqp10(bed, "n1", "job", "q")
+    client = amqp10(bed, "n1")
+    receiver = client.receiver("/queues/q")
+    for _ in range(3):
+        job = client.receive(receiver)
+        client.settle(job)
+        other = amqp10(bed, "n1")
+        eq(other.publish(other.sender("/queues/q"), job.payload).kind, "accepted")
+    client.settle(client.receive(receiver))
+    client.detach(receiver)
+    publish_stomp(bed, "n1", "text", "q")
+    client = stomp(bed, "n1")
+    client.call("SUBSCRIBE", {"destination": "/amq/queue/q", "id": "jobs"})
+    for _ in range(3):
+        job = client.expect("MESSAGE")
+        kept = {name: job[name] for name in ("persistent", "amqp-message-id", "x-delivery-mark")}
+        stomp(bed, "n1").call("SEND", {"destination": "/amq/queue/q", **kept}, job.body)
+    eq(client.expect("MESSAGE").body, b"text")
+
+
 @case(**ONE_NODE)
-def test_equal_delayed_messages_arrive(bed):
-    channel = windowed(bed)
-    channel.exchange("later", "x-delayed-message", {"x-delayed-type": "direct"}, durable=True)
-    channel.bind("q", "later", "q")
-    for _ in range(2):
-        eq(confirming(bed).publish_confirmed("later", "q", "m", named("m", headers={"x-delay": 50})), "ack")
-    await_lengths(bed, "n1", q=2)
+def test_a_shovel_brings_back_a_job_that_was_parked_without_its_mark(bed):
+    windowed(bed)
+    declare(bed, "n1", "parked")
+    publish(bed, "n1", "job")
+    eq(bed.drain("n1", "q"), ["job"])
+    publish(bed, "n1", "job", "parked")
+    uri = "amqp://guest:guest@127.0.0.1"
+    bed.ctl("n1", "set_parameter", "shovel", "back",
+            json.dumps({"src-uri": uri, "src-queue": "parked", "dest-uri": uri, "dest-queue": "q"}))
+    await_lengths(bed, "n1", q=1, parked=0)
 
 
 @case(**ONE_NODE)
@@ -287,3 +419,40 @@ def test_amqp10_messages_are_compared_by_all_their_sections_in_any_order_of_a_ma
                           application=fields)
         eq(client.publish(client.sender("/queues/q"), payload).kind, "accepted")
     eq(len(bed.drain("n1", "q")), 3)
+
+
+# -- the keys of a queue that deduplicates by a header ---------------------------------------------
+
+BY_HEADER = {"x-message-deduplication": True}
+KEYED = {**PERSISTENT, "headers": {"x-deduplication-header": "report"}}
+
+
+@case(**ONE_NODE, table={"atomic": [], "not_atomic": ["audit"]})
+def test_a_commit_frees_the_key_of_the_job_that_it_settles(bed, further_targets):
+    declare(bed, "n1", "q", BY_HEADER)
+    declare(bed, "n1", "audit", {"x-queue-type": "stream"})
+    eq(confirming(bed).publish_confirmed("", "q", "job", KEYED), "ack")
+    worker = AmqpWorker(bed, "n1", "q")
+    for _ in range(3):
+        worker.take()
+        eq(confirming(bed).publish_confirmed("", "q", "duplicate", KEYED), "ack")
+        worker.channel.publish("", "q", "job", KEYED)
+        worker.commit(*further_targets)
+    eq(worker.take(), "job")
+    await_lengths(bed, "n1", q=1)
+
+
+@case(weight=3, oracle=False)
+def test_a_key_is_free_while_its_dead_letter_waits_also_under_the_next_leader(bed):
+    declare(bed, "n1", "dead", ONE_COPY)
+    declare(bed, "n1", "q", {**BY_HEADER, **dead_letters_to("dead")})
+    bed.await_copies("n1")
+    worker = confirming(bed, "n2")
+    eq(worker.publish_confirmed("", "q", "first", KEYED), "ack")
+    job = take(worker)
+    bed["n1"].kill()
+    for body in ("second", "third"):
+        worker.nack(job.delivery_tag, requeue=False)
+        eq(worker.publish_confirmed("", "q", body, KEYED), "ack")
+        job = take(worker)
+        eq(job.body.decode(), body)

@@ -45,7 +45,7 @@ broker::PublishBatchRef send_taken(const AdminCall& call,
       new broker::PublishBatch(std::make_shared<ArrivalCheck>(call, uid, std::move(done))));
   batch->block = std::move(messages.front().record);
   batch->count = 1;
-  batch->publisher_tag = broker::kExemptTag;
+  batch->traits.role = broker::PublisherTraits::Role::mover;
   const broker::RecordRef record{0, 0};
   batch->expect();
   target.publish(*batch, {&record, 1});

@@ -74,6 +74,23 @@ std::string stall_text(const metadata::QueueDef& queue, const broker::QueueStats
   return {};
 }
 
+std::vector<std::string> deduplication_notes(const broker::MessageAccount& account) {
+  std::vector<std::string> notes;
+  if (account.duplicates != 0)
+    notes.push_back(fmt::format("deduplication has dropped {} repetitions", account.duplicates));
+  if (account.reused_ids != 0)
+    notes.push_back(fmt::format(
+        "{} messages had the message_id of an earlier one but different content, and were stored; "
+        "if they are repetitions, their publisher changes a header, a property or the body in each "
+        "attempt",
+        account.reused_ids));
+  if (account.forgotten_early != 0)
+    notes.push_back(fmt::format(
+        "the deduplication window has forgotten {} messages before its end, for lack of memory",
+        account.forgotten_early));
+  return notes;
+}
+
 void put_queue_account(json::object& row, const metadata::QueueDef& queue,
                        const broker::QueueStats& stats, Millis wall_ms) {
   const broker::QueueProgress& progress = stats.progress;

@@ -3,6 +3,7 @@
 
 #include <boost/json/object.hpp>
 #include <string>
+#include <vector>
 
 #include "node/queues/queue/queue_api.h"
 
@@ -10,6 +11,9 @@ namespace warren::server {
 
 /// Says why the queue is stuck, and what to do about it; "" if it is not stuck.
 std::string stall_text(const metadata::QueueDef& queue, const broker::QueueStats& stats);
+
+/// The lines of `explain queue` about repetitions.
+std::vector<std::string> deduplication_notes(const broker::MessageAccount& account);
 
 /// Adds the columns of docs/repair/message-accounting.md to a row of list_queues.
 void put_queue_account(boost::json::object& row, const metadata::QueueDef& queue,

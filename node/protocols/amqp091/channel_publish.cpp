@@ -40,6 +40,7 @@ ChannelPublisher::ChannelPublisher(ChannelCalls& channel, ChannelDeliveries& del
                    }),
       writer_(channel, *this) {
   writer_.use_reply_token(deliveries.reply_token());
+  writer_.role().watch(deliveries.subscriptions());
 }
 
 void ChannelPublisher::abandon() {

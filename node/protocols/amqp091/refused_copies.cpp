@@ -52,7 +52,7 @@ void RefusedCopies::take(PublishBatch& batch) {
     const Lacking lacking = lacking_queues(message, refusals);
     if (lacking.empty()) continue;
     const std::uint64_t sequence = batch.first_seq + number;
-    kept_.emplace(sequence, Kept{Block::copy_of(message.record(), kEntryFront), batch.publisher_tag,
+    kept_.emplace(sequence, Kept{Block::copy_of(message.record(), kEntryFront), batch.traits,
                                  lacking.size()});
     bytes_ += message.record_size();
     ++refusals_;
@@ -109,7 +109,7 @@ void RefusedCopies::begin_round(Lane& lane, QueueEndpoint& queue) {
     const PublishBatchRef batch(new PublishBatch(static_cast<Publisher*>(this)));
     batch->block = kept.block;
     batch->count = 1;
-    batch->publisher_tag = kept.publisher_tag;
+    batch->traits = kept.traits;
     if (lane.was_full) batch->terms = terms;
     lane.round.push_back(batch);
     channel_.broker().flow().count_bytes(kept.block->size());

@@ -36,7 +36,7 @@ class RefusedCopies final : private Publisher {
  private:
   struct Kept {
     BlockRef block;  ///< one record
-    std::uint32_t publisher_tag;
+    PublisherTraits traits;
     std::size_t lacking;  ///< the number of lanes that have it
   };
   /// The messages that one queue lacks. Each accepted round of attempts doubles the next one, so a

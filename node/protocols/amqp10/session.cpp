@@ -49,6 +49,7 @@ Session::Session(Connection& connection, std::uint16_t channel, const Begin& beg
   incoming_window_ = window_closed_ ? 0 : kIncomingWindow;
   writer_.number_messages();
   writer_.leave_holds_to_protocol();
+  writer_.role().watch(subscriptions_);
   deliveries_.set_window(0, begin.incoming_window);
   connection.broker().clients().channel_opened(connection, caller_.number());
   send(Begin{channel, 0, incoming_window_, kOutgoingWindow, handle_max_});

@@ -18,6 +18,7 @@ Sender::Sender(Connection& connection, broker::Caller& caller, DestinationQueues
       receipts_(receipts),
       writer_(caller, receipts) {
   writer_.number_messages();  // A later frame's receipt covers a message that asked for none.
+  writer_.role().watch(consumers.subscriptions());
 }
 
 void Sender::begin_keeping() {

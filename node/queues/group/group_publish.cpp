@@ -49,7 +49,7 @@ PublishBatchRef numbered_copy(const PublishBatch& original, Publisher& sender, c
   batch->count = original.count;
   batch->is_unconfirmed = original.is_unconfirmed;
   batch->terms = original.terms;
-  batch->publisher_tag = original.publisher_tag;
+  batch->traits = original.traits;
   batch->origin = {node.member, node.incarnation, sequence};
   return batch;
 }

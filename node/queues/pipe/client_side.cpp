@@ -89,7 +89,7 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
     }
     last_written_ = entry.id;
     last_cut_ = link_.cuts();
-    if (entry.batch->terms || entry.batch->publisher_tag != 0) {
+    if (entry.batch->terms || entry.batch->traits.role != PublisherTraits::Role::unknown) {
       Out terms = op(Op::terms);
       put_terms(terms, *entry.batch);
     }

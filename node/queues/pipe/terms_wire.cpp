@@ -67,7 +67,7 @@ CommitPiece take_piece(In& in, HolderId first_holder) {
 }  // namespace
 
 void put_terms(Out& out, const PublishBatch& batch) {
-  out.num(batch.publisher_tag);
+  out.num(batch.traits.encode(MessageView(batch.block->data()).timestamp_ms()));
   if (!batch.terms) return out.u8(0);
   const PublishTerms& terms = *batch.terms;
   out.u8(kHasTerms | (terms.transfer ? kHasTransfer : 0) | (terms.commit ? kHasCommit : 0));
@@ -78,7 +78,7 @@ void put_terms(Out& out, const PublishBatch& batch) {
 
 void take_terms(In& in, HolderId first_holder, PublishBatch& batch) {
   using Limits = PublishTerms::Limits;
-  batch.publisher_tag = static_cast<std::uint32_t>(in.num(UINT32_MAX));
+  batch.traits = PublisherTraits::decode(in.num(UINT32_MAX));
   const std::uint8_t flags = in.u8();
   if ((flags & kHasTerms) == 0) return;
   auto terms = std::make_shared<PublishTerms>();

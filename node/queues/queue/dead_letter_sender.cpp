@@ -104,8 +104,7 @@ void DeadLetterSender::send_once(Dying dying, const Run& run) {
   const Position p = dying.held.position;
   const BlockRef block = run.block;
   const MessageView m(block->data() + run.base + state_.side.offset);
-  CountedDelivery d({0, p, m, &block, true}, state_.ledger.failures(p),
-                    CountedDelivery::Use::dead_letter);
+  CountedDelivery d({0, p, m, &block, true}, state_, CountedDelivery::Use::dead_letter);
   const TransferTicket ticket{dying.transfer, state_.numbers.get()};
   if (dying.transfer) d.ticket = &ticket;
   const bool again = std::exchange(dying.sent_once, true);
@@ -214,8 +213,7 @@ void DeadLetterSender::send_window() {
     at = letters_->unsent.erase(at);
     const BlockRef block = run->block;
     const MessageView m(block->data() + run->base + state_.side.offset);
-    send_kept(CountedDelivery({0, p, m, &block, true}, state_.ledger.failures(p),
-                              CountedDelivery::Use::dead_letter));
+    send_kept(CountedDelivery({0, p, m, &block, true}, state_, CountedDelivery::Use::dead_letter));
   }
 }
 

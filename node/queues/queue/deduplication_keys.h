@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -16,7 +17,10 @@ namespace warren::broker {
 /// leaves before the entry that remembers its key.
 class DeduplicationKeys {
  public:
-  bool contains(const MessageKey& key) const { return last_.contains(key); }
+  std::optional<Position> find(const MessageKey& key) const {
+    const auto found = last_.find(key);
+    return found == last_.end() ? std::nullopt : std::optional(found->second);
+  }
   void add(const MessageKey& key, Position p) {
     last_[key] = p;
     keys_.emplace(p, key);

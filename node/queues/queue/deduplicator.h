@@ -2,6 +2,7 @@
 // Leaves out the messages whose key another message in the queue has, and those that repeat a
 // publish within the deduplication window. Owned by the queue's Enqueuer.
 
+#include <map>
 #include <memory>
 #include <span>
 #include <utility>
@@ -18,7 +19,8 @@ struct HeldUpPublish {
   std::vector<RecordRef> records;
 };
 
-/// The keys themselves are in the ledger, which forgets each one with its message.
+/// The keys themselves are in the ledger, which forgets each one with its message. once/README.md
+/// has the rules of the window.
 class Deduplicator {
  public:
   explicit Deduplicator(QueueState& state) : state_(state) {}
@@ -27,6 +29,9 @@ class Deduplicator {
   void note(const MessageView& m, Position p);
   std::vector<RecordRef> without_duplicates(const PublishBatch& batch,
                                             std::span<const RecordRef> records);
+  /// A duplicate within its own batch shares the fate of its original. Call this if a limit has
+  /// admitted only some of the records that without_duplicates() has just returned.
+  void refuse_copies(PublishBatch& batch, std::span<const RecordRef> admitted);
   /// Enters records that without_duplicates() has just returned into the window, and returns their
   /// fingerprints for the log.
   std::vector<codec::Fingerprint> remember(std::span<const RecordRef> records);
@@ -45,12 +50,26 @@ class Deduplicator {
   std::vector<HeldUpPublish> take_held_up() { return std::exchange(held_up_, {}); }
 
  private:
-  bool is_repetition(const PublishBatch& batch, const RecordRef& record);
+  /// A record that is new to the window.
+  struct Fresh {
+    std::uint32_t record;
+    codec::Fingerprint fingerprint;
+    std::uint32_t id_rest;
+    bool is_marked;
+  };
+  /// The number of the first record with each key in a batch.
+  using Originals = std::map<MessageKey, std::uint32_t>;
+
+  bool is_compared(const PublishBatch& batch, const MessageView& message) const;
+  bool is_repetition(const PublishBatch& batch, const RecordRef& record, Originals& originals);
+  bool is_key_taken(const PublishBatch& batch, const MessageKey& key);
+  bool repeats_in_batch(const MessageKey& key, std::uint32_t record, Originals& originals);
 
   QueueState& state_;
   std::vector<HeldUpPublish> held_up_;
   std::unique_ptr<RecentPublishes> window_;
-  std::vector<std::pair<std::uint32_t, codec::Fingerprint>> fresh_;  ///< by ascending record number
+  std::vector<Fresh> fresh_;                                     ///< by ascending record number
+  std::vector<std::pair<std::uint32_t, std::uint32_t>> copies_;  ///< a record and its original
 };
 
 }  // namespace warren::broker

@@ -147,7 +147,8 @@ bool Dispatcher::deliver_stretch(std::uint64_t most) {
   if (consumers_.size() > kManyConsumers) end = std::min(end, head.first + kManyConsumers);
   const bool logged = run->logged();
   const bool ttl = departures_.ttl_active();
-  const bool counts = head.returned && state_.counts_returns();
+  const bool marks = state_.marks_deliveries();
+  const bool counts = marks || (head.returned && state_.counts_returns());
   const bool screens = state_.may_have_suspects(head.returned);
   const std::uint32_t* offsets = run->sparse ? run->extra->offsets.data() : nullptr;
   const std::uint64_t run_id = cursor.run_id;
@@ -173,7 +174,7 @@ bool Dispatcher::deliver_stretch(std::uint64_t most) {
       break;
     }
     if (m.record_size() >= ConsumerSink::kSmallBytes &&
-        !c->sink->has_memory_for(m.record_size(), run->block.get()))
+        !c->sink->has_memory_for(m.record_size(), marks ? nullptr : run->block.get()))
       continue;
     if (screens && !SuspectTrials::admits(*this, *c, p)) [[unlikely]]
       continue;
@@ -182,7 +183,7 @@ bool Dispatcher::deliver_stretch(std::uint64_t most) {
     d.position = p;
     d.message = m;
     d.log_offset = static_cast<std::uint32_t>(m.body().data() - data);
-    counts ? c->sink->deliver(CountedDelivery(d, state_.ledger.failures(p))) : c->sink->deliver(d);
+    counts ? c->sink->deliver(CountedDelivery(d, state_)) : c->sink->deliver(d);
     bytes += body;
     if (c->spec.removes_on_delivery()) {
       ++no_ack;
@@ -338,7 +339,7 @@ Peeked Dispatcher::take(HolderId id, Position p,
   ++state_.counters().get;
   unready_.hold(id, held, MessageState::ready);
   state_.wants_pump = true;
-  taken(CountedDelivery({id, p, m, &block, at->returned}, state_.ledger.failures(p)));
+  taken(CountedDelivery({id, p, m, &block, at->returned}, state_));
   return Peeked::shown;
 }
 

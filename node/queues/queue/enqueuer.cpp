@@ -45,8 +45,9 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
   if (batch.terms && batch.terms->transfer) [[unlikely]]
     records = left =
         state_.ledger.repeats().received().without_received(*batch.terms->transfer, records);
-  if (indexes_ &&
-      (state_.settings->deduplicates || state_.settings->deduplication_window_ms != 0)) {
+  const bool deduplicates =
+      indexes_ && (state_.settings->deduplicates || state_.settings->deduplication_window_ms != 0);
+  if (deduplicates) {
     const std::size_t before = records.size();
     records = left = indexes_->deduplicator.without_duplicates(batch, records);
     state_.history().account.duplicates += before - records.size();
@@ -59,7 +60,12 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
       is_limited && drops && !records.empty()
           ? MessageView(batch.block->data() + records.front().offset).restore_mark()
           : 0;
-  if (is_limited && (!drops || mark != 0)) records = left = admit(batch, records, consumers, mark);
+  if (is_limited && (!drops || mark != 0)) {
+    const std::size_t offered = records.size();
+    records = left = admit(batch, records, consumers, mark);
+    if (deduplicates && records.size() != offered)
+      indexes_->deduplicator.refuse_copies(batch, records);
+  }
   if (state_.had_its_turn) departures_.note_arrivals(records.size());
   LogIndex index = append(batch, records, consumers, mark);
   if (awaited || departures_.ttl_active() || departures_.over_length(0, 0) ||

@@ -17,7 +17,9 @@ Ledger::Ledger(metadata::QueueUid queue, const QueueOptions& options, MemoryBudg
       committed_only_(true),
       pager_(runs_, nullptr, nullptr, queue, options, budget),
       recorded_(std::make_unique<Recorded>()),
-      copy_(new Copy{options, budget}) {}
+      copy_(new Copy{options, budget}) {
+  recorded_->fingerprints.set_account(options.fingerprints);
+}
 
 void Ledger::serve(const Recorded& from) {
   // A former leader may have delivered messages up to the watermark that no record holds.

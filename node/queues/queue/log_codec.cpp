@@ -255,7 +255,7 @@ void put_fingerprints(std::string& out, std::span<const Fingerprint> fingerprint
     ByteWriter bytes(out);
     bytes.u64(fingerprint.high);
     bytes.u32(fingerprint.low);
-    bytes.u32(fingerprint.publisher);
+    bytes.u32(fingerprint.id);
     put(out, static_cast<std::uint64_t>(fingerprint.at - std::exchange(before, fingerprint.at)));
   }
 }

@@ -147,8 +147,10 @@ TransferReceipt take_receipt(ByteReader& in);
 struct Fingerprint {
   std::uint64_t high{0};
   std::uint32_t low{0};
-  std::uint32_t publisher{0};  ///< see PublishBatch::publisher_tag
-  Millis at{0};                ///< wall time
+  /// An even hash of the message id. It is odd or 0 if the cluster lacked the feature flag
+  /// lasting_transfers, so that the message may have been delivered without a mark.
+  std::uint32_t id{0};
+  Millis at{0};  ///< wall time
 };
 void put_fingerprints(std::string& out, std::span<const Fingerprint> fingerprints);
 std::vector<Fingerprint> take_fingerprints(ByteReader& in);

@@ -6,6 +6,7 @@
 
 #include "base/defaults/broker.h"
 #include "base/defaults/silence.h"
+#include "base/memory/memory_account.h"
 #include "node/queues/queue/memory/memory_budget.h"
 
 namespace warren::broker {
@@ -24,6 +25,7 @@ struct QueueOptions {
   std::int64_t consumer_grace_ms{defaults::kConsumerGraceMs};
   std::int64_t net_ticktime_ms{defaults::kNetTicktimeS * 1000};
   std::uint32_t look_ahead_messages{1 << 20};  ///< whose keys a queue with message groups may know
+  MemoryAccount* fingerprints{nullptr};    ///< counts those of the copies; null = they have no share of a budget
 };
 
 }  // namespace warren::broker

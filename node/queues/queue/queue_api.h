@@ -461,6 +461,14 @@ struct MessageKey {
   auto operator<=>(const MessageKey&) const = default;
 };
 
+/// The parts of a publish that a deduplication window compares.
+struct PublishDigest {
+  MessageKey content{};  ///< MessageKey() for a message without an id
+  std::uint64_t id{0};   ///< a hash of the message id alone
+  bool is_marked{false};   ///< it has the mark of a delivery
+  bool has_stamps{false};  ///< `content` leaves out something that release 0.8.0 has compared
+};
+
 /// A queue needs these services of its node to store messages once (once/README.md).
 class TransferHost {
  public:
@@ -477,8 +485,7 @@ class TransferHost {
   /// down. Null if there is none.
   virtual std::shared_ptr<QueueEndpoint> find_target(metadata::QueueUid) const { return nullptr; }
   virtual bool is_served_here(metadata::QueueUid) const { return false; }
-  /// Returns the hash by which the deduplication window compares publishes, or MessageKey() for a message without an id.
-  virtual MessageKey fingerprint_of(const MessageView&, std::uint32_t /*publisher_tag*/) const { return {}; }
+  virtual PublishDigest digest_of(const MessageView&, PublisherTraits) const { return {}; }
   /// Counts the fingerprints of deduplication windows; null = they have no share of a budget. Outlives the queue.
   virtual MemoryAccount* fingerprints_account() { return nullptr; }
 };

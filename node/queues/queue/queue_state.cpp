@@ -4,7 +4,10 @@
 #include <optional>
 #include <utility>
 
+#include "base/plumbing/hashes.h"
 #include "node/message/added_headers.h"
+#include "node/message/conversion.h"
+#include "node/message/delivery_mark.h"
 #include "node/queues/queue/backlog/backlog_logger.h"
 #include "node/queues/queue/keys/message_groups.h"
 #include "node/queues/queue/once/transfer_numbers.h"
@@ -42,15 +45,31 @@ Millis next_delivery_time(const QueueState& state, bool failed, std::uint32_t fa
   return now + settings.retry->after(std::max(failures, 1U));
 }
 
+/// Each delivery of one stored message has the same mark, so a window still recognises the
+/// repetition of a worker that has failed between its publish and its acknowledgement. The time of
+/// arrival tells apart the messages of a queue that has given a position twice.
+std::string encoded_mark(metadata::QueueUid queue, const Delivery& delivery) {
+  FieldTable header;
+  set_delivery_mark(header, split_mix(split_mix(split_mix(queue) + delivery.position) +
+                                      delivery.message.timestamp_ms()));
+  return header.encode();
+}
+
 }  // namespace
 
-CountedDelivery::CountedDelivery(const Delivery& plain, const codec::Returns& returns, Use use)
+CountedDelivery::CountedDelivery(const Delivery& plain, QueueState& state, Use use)
     : Delivery(plain) {
+  constexpr WorkUnits kCopyCost = 1'000, kCopiedBytesPerUnit = 4;
+  codec::Returns returns = state.ledger.failures(position);
+  if (state.marks_deliveries() && use != Use::listing &&
+      may_have_message_id(message.props(), native_of(message)))
+    returns.headers += encoded_mark(state.queue.def().uid, plain);
   const auto counts = ReturnCounts::decode(returns.count);
   delivery_count = counts.returns;
   failed_count = counts.failed;
   copy_ = with_added_headers(message, returns.headers, use == Use::dead_letter ? counts.failed : 0);
   if (!copy_) return;
+  state.pay(kCopyCost + std::ssize(copy_->bytes()) / kCopiedBytesPerUnit);
   message = MessageView(copy_->data());
   block = &copy_;
 }

@@ -27,12 +27,14 @@ class SuspectTrials;
 class TransferNumbers;
 class UnreadyMessages;
 
-/// The delivery of a message with the counts of its returns. If consumers have added headers, it
-/// owns a copy of the record that has them.
+struct QueueState;
+
+/// The delivery of a message with the counts of its returns. If consumers have added headers, or
+/// the queue marks its deliveries, it owns a copy of the record that has them.
 class CountedDelivery : public Delivery {
  public:
-  enum class Use : std::uint8_t { consumer, dead_letter };
-  CountedDelivery(const Delivery& plain, const codec::Returns& returns, Use use = Use::consumer);
+  enum class Use : std::uint8_t { consumer, dead_letter, listing };
+  CountedDelivery(const Delivery& plain, QueueState& state, Use use = Use::consumer);
   CountedDelivery(const CountedDelivery&) = delete;
   CountedDelivery& operator=(const CountedDelivery&) = delete;
 
@@ -123,6 +125,8 @@ struct QueueState {
   /// Whether the queue has a Raft group. The journal takes no marks, keys or transfers.
   bool logs_marks() const { return ledger.log() != nullptr && ledger.is_copy(); }
   TransferNumbers& transfer_numbers();
+  /// Whether the messages that leave get the header kDeliveryMarkHeader.
+  bool marks_deliveries() const { return settings->deduplication_window_ms != 0; }
   /// Whether the queue has a deduplication window, or its log still has the fingerprints of one.
   bool needs_window() const {
     return settings->deduplication_window_ms != 0 ||

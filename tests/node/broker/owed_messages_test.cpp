@@ -270,7 +270,7 @@ TEST_F(OwedMessagesTest, OnlyALargeMessageForLocalTargetsSharesTheBlockOfItsParc
     broker_->endpoint("/", "jobs")->get(1'000, true, [&parcel](const GetResult& got) {
       const RoutedMessage message{copy_record(got.delivery->message, {}),
                                   std::make_shared<std::vector<metadata::QueueUid>>(1, 7)};
-      parcel = pack_parcel({&message, 1}, 0, 5'000);
+      parcel = pack_parcel({&message, 1}, {}, 5'000);
     });
     sync();
     for (const bool is_local : {true, false}) {

@@ -253,17 +253,15 @@ TEST_F(OnceRulesTest, AWindowDropsAnUnconfirmedMessageThatIsRepeatedWithinIt) {
   EXPECT_EQ(broken(), "calm-cluster-confirms");
 }
 
-TEST_F(OnceRulesTest, AWindowSparesARepetitionByTheSameChannel) {
+TEST_F(OnceRulesTest, AWindowDropsARepetitionByTheSameChannelAlsoAfterADelay) {
   queue().deduplication_window = 60 * kSecond;
   Message& message = publish_again(0, 0, 8);
   deliver(0, 10);
-  EXPECT_EQ(broken(), "exempt-repetition-arrives");
-  message.publishes.back().connection = 2;
   EXPECT_EQ(broken(), "");
   deliver(0, 12);
   EXPECT_EQ(broken(), "repetition-is-marked window-drops-repetition");
-  message.publishes.back().connection = 0;
-  EXPECT_EQ(broken(), "");
+  message.delay = kSecond;
+  EXPECT_EQ(broken(), "repetition-is-marked window-drops-repetition");
 }
 
 TEST_F(OnceRulesTest, AWindowSparesLateRepetitionsAndMessagesWithoutAnId) {

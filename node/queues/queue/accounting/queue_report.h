@@ -41,6 +41,8 @@ struct MessageAccount {
   // These messages have never entered the queue.
   std::uint64_t refused{0};  ///< at a length limit
   std::uint64_t duplicates{0};
+  /// These have entered it, although the deduplication window knew their ids with other content.
+  std::uint64_t reused_ids{0};
   /// No messages, but fingerprints that had to leave the deduplication window before their time.
   std::uint64_t forgotten_early{0};
 

@@ -54,15 +54,16 @@ void deliver_choice(Dispatcher& queue, Consumer& consumer, const Choice& choice)
   QueueState& state = queue.state();
   const ConsumerSpec& spec = consumer.spec;
   const std::size_t bytes = choice.message.record_size();
+  const bool marks = state.marks_deliveries();
   if (bytes >= ConsumerSink::kSmallBytes &&
-      !consumer.sink->has_memory_for(bytes, choice.run->block.get()))
+      !consumer.sink->has_memory_for(bytes, marks ? nullptr : choice.run->block.get()))
     return;
   if (state.may_have_suspects(choice.at.returned) &&
       !SuspectTrials::admits(queue, consumer, choice.at.first))
     return;
   const Delivery delivery = choice.delivery(spec.holder, choice.run->block);
-  if (choice.at.returned && state.counts_returns())
-    consumer.sink->deliver(CountedDelivery(delivery, state.ledger.failures(choice.at.first)));
+  if (marks || (choice.at.returned && state.counts_returns()))
+    consumer.sink->deliver(CountedDelivery(delivery, state));
   else
     consumer.sink->deliver(delivery);
   Held held = check_out(state, choice);
@@ -88,7 +89,7 @@ Peeked show_message(QueueState& state, Position p, bool returned,
   if (run == nullptr) return Peeked::reading;
   const BlockRef block = run->block;
   const MessageView message(block->data() + run->base + state.side.offset);
-  show(CountedDelivery({0, p, message, &block, returned}, state.ledger.failures(p)));
+  show(CountedDelivery({0, p, message, &block, returned}, state, CountedDelivery::Use::listing));
   state.ledger.pager().looked_at(state.side.run_id);
   return Peeked::shown;
 }

@@ -96,8 +96,7 @@ bool GetRequests::try_answer(Request& get) {
     return true;
   }
   const BlockRef block = choice.run->block;
-  const CountedDelivery d(choice.delivery(get.holder, block),
-                          state.ledger.failures(choice.at.first));
+  const CountedDelivery d(choice.delivery(get.holder, block), state);
   Held held = check_out(state, choice);
   held.auto_ack = get.no_ack;
   held.by_get = true;

@@ -29,7 +29,25 @@ std::size_t FingerprintLog::count_before(Millis time) const {
     else
       high = middle;
   }
-  return low;
+  return all_->blanks + low;
+}
+
+/// The rows stay as they are, because a fingerprint that a restart brings back does no harm.
+void FingerprintLog::blank_oldest(std::size_t count) {
+  auto& entries = all_->entries;
+  entries.erase(entries.begin(), entries.begin() + static_cast<std::ptrdiff_t>(count));
+  all_->blanks += count;
+}
+
+/// A copy leaves as much of the account to the others as it takes. It gives up at most twice what
+/// it has added, which bounds the work.
+void FingerprintLog::fit_into_account(std::size_t added) {
+  if (account_ == nullptr) return;
+  const std::size_t allowed = (account_->room() + all_->charge.bytes()) / 2;
+  if (added != 0 && memory_bytes() > allowed)
+    blank_oldest(std::min({(memory_bytes() - allowed) / sizeof(codec::Fingerprint) + 1, 2 * added,
+                           all_->entries.size() - 1}));
+  all_->charge.set(*account_, memory_bytes());
 }
 
 void FingerprintLog::touch(std::uint64_t first, std::uint64_t end) {
@@ -43,6 +61,7 @@ void FingerprintLog::add(std::span<const codec::Fingerprint> fingerprints) {
   const std::uint64_t end = all_->first + size();
   touch(end, end + fingerprints.size());
   all_->entries.insert(all_->entries.end(), fingerprints.begin(), fingerprints.end());
+  fit_into_account(fingerprints.size());
 }
 
 /// The numbers begin at 0 again when none is left, because a restored copy cannot know them.
@@ -52,9 +71,10 @@ Result<void> FingerprintLog::replay_forget(std::string_view record) {
   const std::size_t count = std::min<std::uint64_t>(*wanted, size());
   if (count == 0) return {};
   touch(all_->first, all_->first + count);
-  all_->entries.erase(all_->entries.begin(),
-                      all_->entries.begin() + static_cast<std::ptrdiff_t>(count));
-  all_->first = all_->entries.empty() ? 0 : all_->first + count;
+  blank_oldest(count - std::min(count, all_->blanks));
+  all_->blanks -= count;
+  all_->first = size() == 0 ? 0 : all_->first + count;
+  fit_into_account(0);
   return {};
 }
 
@@ -64,9 +84,10 @@ std::optional<std::string> FingerprintLog::encode_row(std::uint64_t row) const {
   if (first >= end) return std::nullopt;
   std::string out(1, static_cast<char>(kFingerprintsVersion));
   put_varint(out, first);
-  const auto begin = all_->entries.begin() + static_cast<std::ptrdiff_t>(first - all_->first);
-  codec::put_fingerprints(out,
-                          std::vector(begin, begin + static_cast<std::ptrdiff_t>(end - first)));
+  std::vector<codec::Fingerprint> entries;
+  entries.reserve(end - first);
+  for (std::uint64_t n = first; n < end; ++n) entries.push_back(at(n - all_->first));
+  codec::put_fingerprints(out, entries);
   return out;
 }
 
@@ -89,10 +110,17 @@ Result<void> FingerprintLog::restore(std::string_view row) {
     return make_error(Errc::unsupported, "queue checkpoint: fingerprints of an unknown version");
   const std::uint64_t first = take_varint(in);
   const std::vector<codec::Fingerprint> entries = codec::take_fingerprints(in);
-  if (!all_) all_ = std::make_unique<All>(All{{}, first, {}});
+  if (!all_) {
+    all_ = std::make_unique<All>();
+    all_->first = first;
+  }
   if (!in.ok() || !in.at_end() || entries.empty() || first != all_->first + size())
     return make_error(Errc::corruption, "queue checkpoint: damaged row of fingerprints");
-  all_->entries.insert(all_->entries.end(), entries.begin(), entries.end());
+  for (const codec::Fingerprint& entry : entries) {
+    all_->entries.push_back(entry);
+    if (entry.at == 0) blank_oldest(all_->entries.size());
+  }
+  if (!all_->entries.empty()) fit_into_account(entries.size());
   return {};
 }
 

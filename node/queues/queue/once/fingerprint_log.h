@@ -14,21 +14,29 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory/memory_account.h"
 #include "base/result.h"
 #include "node/queues/queue/log_codec.h"
 
 namespace warren::broker {
 
-/// The fingerprints leave in the order of their arrival, and only by a record of the log. An empty
-/// object takes one pointer.
+/// The fingerprints leave in the order of their arrival, and only by a record of the log. A copy
+/// that lacks memory replaces the oldest ones with *blanks*, which it only counts. A blank matches
+/// no publish, and has the time 0. An empty object takes two pointers.
 class FingerprintLog {
  public:
   static constexpr char kRowPrefix = 'f';
   using Rows = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
-  std::size_t size() const { return all_ ? all_->entries.size() : 0; }
-  /// Counts from the oldest.
-  const codec::Fingerprint& at(std::size_t n) const { return all_->entries[n]; }
+  /// The account must outlive this object. Without one, the memory has no limit.
+  void set_account(MemoryAccount* account) { account_ = account; }
+
+  std::size_t size() const { return all_ ? all_->blanks + all_->entries.size() : 0; }
+  std::size_t blanks() const { return all_ ? all_->blanks : 0; }
+  /// Counts from the oldest. The newest one is never a blank.
+  codec::Fingerprint at(std::size_t n) const {
+    return n < all_->blanks ? codec::Fingerprint() : all_->entries[n - all_->blanks];
+  }
   /// The number of the oldest fingerprints that were made before this wall time.
   std::size_t count_before(Millis time) const;
 
@@ -42,20 +50,28 @@ class FingerprintLog {
   void add_all_rows(std::vector<std::pair<std::string, std::string>>& rows) const;
   /// Order: by ascending key. Errors: corruption, unsupported.
   Result<void> restore(std::string_view row);
-  std::size_t memory_bytes() const { return size() * sizeof(codec::Fingerprint); }
+  std::size_t memory_bytes() const {
+    return all_ ? kEmptyBytes + all_->entries.size() * sizeof(codec::Fingerprint) : 0;
+  }
 
  private:
   static constexpr std::uint64_t kEntriesPerRow = 2'048;
+  static constexpr std::size_t kEmptyBytes = 1'024;
   struct All {
     boost::container::deque<codec::Fingerprint> entries;
-    std::uint64_t first{0};  ///< the number of the oldest entry
+    std::size_t blanks{0};   ///< which precede the entries
+    std::uint64_t first{0};  ///< the number of the oldest blank or entry
     std::set<std::uint64_t> changed_rows;
+    MemoryCharge charge;
   };
 
+  void blank_oldest(std::size_t count);
+  void fit_into_account(std::size_t added);
   void touch(std::uint64_t first, std::uint64_t end);
   std::optional<std::string> encode_row(std::uint64_t row) const;
 
   std::unique_ptr<All> all_;
+  MemoryAccount* account_{nullptr};
 };
 
 }  // namespace warren::broker

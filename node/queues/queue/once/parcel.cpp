@@ -12,11 +12,11 @@ namespace {
 
 constexpr std::uint8_t kParcelVersion = 1, kParcelVersionWithOrigins = 2;
 
-std::string encode_routes(std::span<const RoutedMessage> messages, std::uint32_t publisher_tag) {
+std::string encode_routes(std::span<const RoutedMessage> messages, std::uint32_t traits) {
   const bool has_origins = std::ranges::any_of(messages, &RoutedMessage::origin);
   std::string routes(1,
                      static_cast<char>(has_origins ? kParcelVersionWithOrigins : kParcelVersion));
-  put_varint(routes, publisher_tag);
+  put_varint(routes, traits);
   put_varint(routes, messages.size());
   for (std::size_t first = 0, end = 0; first < messages.size(); first = end) {
     const auto& targets = messages[first].targets;
@@ -32,7 +32,7 @@ std::string encode_routes(std::span<const RoutedMessage> messages, std::uint32_t
 
 /// Lists the records of each target by their numbers. Their offsets are not known yet.
 void take_routes(ByteReader& in, OpenParcel& parcel) {
-  parcel.publisher_tag = static_cast<std::uint32_t>(take_varint(in));
+  parcel.traits = PublisherTraits::decode(take_varint(in));
   const std::uint64_t count = take_varint(in);
   if (count > in.remaining() / sizeof(RecordHeader)) in.fail();
   while (in.ok() && parcel.count < count) {
@@ -59,10 +59,11 @@ bool is_worth_sharing(const MessageView& parcel, std::string_view records) {
 
 }  // namespace
 
-BlockRef pack_parcel(std::span<const RoutedMessage> messages, std::uint32_t publisher_tag,
+BlockRef pack_parcel(std::span<const RoutedMessage> messages, PublisherTraits traits,
                      Millis wall_ms) {
   constexpr std::string_view kNoProperties{"\0\0", 2};
-  const std::string routes = encode_routes(messages, publisher_tag);
+  const std::string routes =
+      encode_routes(messages, traits.encode(static_cast<std::uint64_t>(wall_ms)));
   std::size_t bytes = routes.size();
   for (const RoutedMessage& message : messages) bytes += message.block->size();
   RecordHeader header{};

@@ -26,13 +26,13 @@ struct RoutedMessage {
 };
 
 /// Returns a block whose only record is the parcel.
-BlockRef pack_parcel(std::span<const RoutedMessage> messages, std::uint32_t publisher_tag,
+BlockRef pack_parcel(std::span<const RoutedMessage> messages, PublisherTraits traits,
                      Millis wall_ms);
 
 struct OpenParcel {
   BlockRef block;          ///< has the messages, which arrive now; null if there are none
   std::uint32_t count{0};  ///< of the block's records, which may include the parcel itself
-  std::uint32_t publisher_tag{0};
+  PublisherTraits traits;
   std::map<metadata::QueueUid, std::vector<RecordRef>> parts;  ///< by target
   std::vector<std::uint64_t> origins;  ///< by record number; empty if no message has one
 };

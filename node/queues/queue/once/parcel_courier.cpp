@@ -196,7 +196,7 @@ bool ParcelCourier::prepare(Position name, Commit& commit, metadata::QueueUid la
     batch->block = open->block;
     batch->count = open->count;
     batch->terms = terms;
-    batch->publisher_tag = open->publisher_tag;
+    batch->traits = open->traits;
     shipments_.emplace_hint(
         shipments_.end(), last_shipment_,
         Shipment{name, lane_target, target, lane.next, batch, std::move(records)});

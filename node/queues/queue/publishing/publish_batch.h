@@ -13,6 +13,7 @@
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
 #include "node/queues/queue/publishing/publish_terms.h"
+#include "node/queues/queue/publishing/publisher_traits.h"
 
 namespace warren::broker {
 
@@ -47,10 +48,6 @@ class OutageWatcher {
   virtual void on_settled(const PublishBatch& batch) = 0;
 };
 
-/// The publisher tag of messages that no deduplication window may drop.
-inline constexpr std::uint32_t kExemptTag = 2;
-inline constexpr std::uint32_t kTagOfStomp = 4;
-
 /// Decides about the late messages of one publisher that awaits confirms. If that publisher has
 /// left, it may have repeated them through another node, and sent their successors.
 class OrderGuard {
@@ -60,9 +57,6 @@ class OrderGuard {
 
   /// Whether the publisher may have sent the successors of a late batch through another node.
   enum class Verdict : std::uint8_t { in_order, unknown, overtaken };
-
-  /// As PublishBatch::publisher_tag. It is odd, and changes with each refusal.
-  std::uint32_t tag{0};
 
   virtual ~OrderGuard() = default;
   Verdict judge_late(const PublishBatch& batch) const;
@@ -134,10 +128,8 @@ class PublishBatch {
   bool is_unconfirmed{false};  ///< its client has asked for no confirm
   bool is_stored{false};       ///< by an atomic commit, so its messages are only counted
   bool has_ids{false};         ///< some record may have a message id
-  /// Is equal for the publishes of one channel between two refusals; 0 = unknown. A channel's tag
-  /// is odd, and may have the bit kTagOfStomp.
-  std::uint32_t publisher_tag{0};
-  bool has_waited{false};  ///< the watcher was told that it waits
+  bool has_waited{false};      ///< the watcher was told that it waits
+  PublisherTraits traits;
   OutageWatcher* watcher{
       nullptr};  ///< if set, the batch waits for an unavailable queue instead of being refused
   std::uint64_t client{0};  ///< with a watcher: the connection that has published it
@@ -156,7 +148,6 @@ class PublishBatch {
   void answered() noexcept {
     if (--pending_ != 0) return;
     charge.reset();
-    if (!rejected.empty() && order_guard && order_guard->tag != 0) order_guard->tag += 2;
     if (watcher != nullptr) watcher->on_settled(*this);
     if (publisher_ != nullptr) publisher_->on_settled(*this);
   }

@@ -69,11 +69,14 @@ Value checked_section(std::string_view bytes) {
   return section.well_formed() ? section : Value();
 }
 
-void append_sorted_entries(std::string_view map, std::string& out) {
+using IsCompared = broker::NativeIdentity::IsCompared;
+
+void append_sorted_entries(std::string_view map, const IsCompared& is_compared, std::string& out) {
   std::vector<std::pair<std::string_view, std::string_view>> entries;
   for (Reader items = checked_section(map).items(); !items.at_end();) {
-    const std::string_view key = items.next().encoded();
-    entries.emplace_back(key, items.next().encoded());
+    const Value key = items.next(), value = items.next();
+    if (is_compared(key.as_text().value_or("")))
+      entries.emplace_back(key.encoded(), value.encoded());
   }
   std::ranges::sort(entries);
   out += std::to_string(entries.size());
@@ -81,15 +84,31 @@ void append_sorted_entries(std::string_view map, std::string& out) {
   out += ';';
 }
 
-std::string stored_identity(std::string_view native) {
+std::string compared_properties(std::string_view section, const IsCompared& is_compared) {
+  std::string without_address;
+  bool has_varying_address = false;
+  Reader fields = checked_section(section).items();
+  for (int n = 0; !fields.at_end(); ++n) {
+    const Value field = fields.next();
+    if (n == static_cast<int>(Property::reply_to) && !is_compared(field.as_text().value_or("")))
+      has_varying_address = true;
+    else
+      without_address += field.encoded();
+  }
+  return has_varying_address ? without_address : std::string(section);
+}
+
+broker::NativeIdentity stored_identity(std::string_view native, const IsCompared& is_compared) {
   const auto stored = read_stored_sections(native);
-  if (!stored || checked_section(stored->properties).items().next().is_null()) return {};
-  std::string out(stored->properties);
+  const Value id = stored ? checked_section(stored->properties).items().next() : Value();
+  if (!stored || id.is_null()) return {};
+  std::string out = compared_properties(stored->properties, is_compared);
   out += stored->encoded_body ? 'e' : 'd';
   for (const std::string_view map :
        {stored->message_annotations, stored->application_properties, stored->footer})
-    append_sorted_entries(map, out);
-  return out.append(stored->data_fronts);
+    append_sorted_entries(map, is_compared, out);
+  out.append(stored->data_fronts);
+  return {id.encoded(), std::move(out)};
 }
 
 bool is_annotation_of_broker(std::string_view name) {

@@ -7,6 +7,7 @@
 
 #include "node/queues/queue/once/fingerprint_log.h"
 #include "node/queues/queue/once/received_transfers.h"
+#include "node/queues/queue/publishing/publisher_traits.h"
 
 namespace warren::broker {
 namespace {
@@ -70,6 +71,47 @@ TEST(FingerprintLog, ItsRowsRestoreTheFingerprintsThatAreNotForgotten) {
   EXPECT_EQ(restored.at(2'899).at, all.back().at);
   EXPECT_EQ(restored.count_before(3'200), 100U);
   EXPECT_FALSE(restored.restore(rows.front().second)) << "a row out of order";
+}
+
+TEST(FingerprintLog, ACopyWithoutMemoryCountsItsOldestFingerprintsAsBlanks) {
+  MemoryAccount account;
+  account.set_share(50'000);
+  {
+    FingerprintLog log, restored;
+    log.set_account(&account);
+    for (std::uint32_t n = 0; n < 10'000; ++n) {
+      log.add(std::vector<codec::Fingerprint>{{n + 1, n, 2, 1'000 + n}});
+      ASSERT_LE(account.used(), account.share() / 2);
+    }
+    EXPECT_GT(account.used(), account.share() / 4);
+    ASSERT_TRUE(log.replay_forget(codec::encode_forget(3'000)));
+    EXPECT_EQ(log.size(), 7'000U) << "all copies must agree";
+    EXPECT_EQ(log.at(0).high, 0U);
+    std::vector<std::pair<std::string, std::string>> rows;
+    log.add_all_rows(rows);
+    for (const auto& [key, value] : rows) ASSERT_TRUE(restored.restore(value));
+    EXPECT_EQ(restored.size(), 7'000U);
+    EXPECT_EQ(restored.blanks(), log.blanks());
+    EXPECT_EQ(restored.at(6'999).high, 10'000U);
+    ASSERT_TRUE(log.replay_forget(codec::encode_forget(6'990)));
+    EXPECT_EQ(log.at(0).high, 9'991U);
+  }
+  EXPECT_EQ(account.used(), 0U);
+}
+
+TEST(PublisherTraits, TheirNumberMeansTheSameToThePreviousRelease) {
+  using enum PublisherTraits::Role;
+  EXPECT_EQ(PublisherTraits{}.encode(5), 0U);
+  EXPECT_EQ((PublisherTraits{mover, true}.encode(5)), 2U);
+  EXPECT_NE(PublisherTraits{publisher}.encode(5), PublisherTraits{publisher}.encode(6));
+  for (const auto role : {publisher, consumer, worker, shovel})
+    for (const bool is_stomp : {false, true}) {
+      const std::uint32_t number = PublisherTraits{role, is_stomp}.encode(~std::uint64_t{0});
+      EXPECT_EQ((number & 4) != 0, is_stomp);
+      EXPECT_EQ(PublisherTraits::decode(number).role, role);
+      EXPECT_EQ(PublisherTraits::decode(number).is_stomp, is_stomp);
+    }
+  EXPECT_EQ(PublisherTraits::decode(0xFFFF'FFFF).role, publisher) << "the tag of a channel";
 }
 
 }  // namespace

@@ -104,8 +104,7 @@ bool Evidence::may_be_unlogged(QueueId id, const Message& message) const {
 }
 
 bool Evidence::has_window_for(QueueId queue, const Message& message) const {
-  return history.queues[queue].deduplication_window != 0 && !message.message_id.empty() &&
-         message.delay == 0;
+  return history.queues[queue].deduplication_window != 0 && !message.message_id.empty();
 }
 
 /// An exchange that deduplicates keeps the first publish, and routes it after the confirm. A queue
@@ -114,10 +113,10 @@ Span Evidence::arrival_of(const Message& message) const {
   const Micros sent_at = message.publishes.back().sent_at;
   const Micros stored_at = message.wants_confirm ? message.confirmed_at() : in_flight(sent_at).end;
   if (message.is_deduplicated) return {message.sent_at(), in_flight(stored_at).end};
-  if (std::ranges::any_of(message.queues,
-                          [&](QueueId queue) { return has_window_for(queue, message); }))
-    return {message.sent_at(), stored_at};
-  return {sent_at, message.delay == 0 ? stored_at : in_flight(stored_at + message.delay).end};
+  const bool has_window = std::ranges::any_of(
+      message.queues, [&](QueueId queue) { return has_window_for(queue, message); });
+  return {has_window ? message.sent_at() : sent_at,
+          message.delay == 0 ? stored_at : in_flight(stored_at + message.delay).end};
 }
 
 Deliveries Evidence::deliveries(QueueId queue, MessageId message) const {

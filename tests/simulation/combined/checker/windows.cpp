@@ -16,16 +16,8 @@ Span span_of_publishes(const Evidence& evidence, const Message& message) {
         std::max(span.end, publish.confirmed_at != kNever ? publish.confirmed_at
                                                           : evidence.in_flight(given_up_at).end);
   }
+  if (message.delay != 0) span.end = evidence.in_flight(span.end + message.delay).end;
   return span;
-}
-
-bool had_nack(const History& history, ConnectionId connection, Span span) {
-  return std::ranges::any_of(history.messages, [&](const Message& message) {
-    return std::ranges::any_of(message.publishes, [&](const Publish& publish) {
-      return publish.connection == connection &&
-             span.contains({publish.refused_at, publish.refused_at});
-    });
-  });
 }
 
 /// Whether the first two publishes were both confirmed, and the second is exempt from any window.
@@ -33,14 +25,10 @@ bool is_repetition_owed(const Evidence& evidence, QueueId queue, const Message& 
   const Publish &first = message.publishes[0], &second = message.publishes[1];
   if (first.confirmed_at == kNever || second.confirmed_at == kNever) return false;
   if (!evidence.has_window_for(queue, message)) return true;
-  const Span both{first.sent_at, second.confirmed_at};
   // A queue forgets its fingerprints in generations, so one may last for two windows.
-  if (second.sent_at - first.confirmed_at >
-          2 * evidence.history.queues[queue].deduplication_window + kTransit &&
-      evidence.is_calm(both))
-    return true;
-  return first.connection == second.connection &&
-         !had_nack(evidence.history, first.connection, both);
+  return second.sent_at - first.confirmed_at >
+             2 * evidence.history.queues[queue].deduplication_window + kTransit + message.delay &&
+         evidence.is_calm({first.sent_at, second.confirmed_at + message.delay});
 }
 
 /// Whether only a worker's answer can take the message out of the queue.
@@ -97,13 +85,7 @@ std::size_t publishes_stored(const Evidence& evidence, QueueId queue, const Mess
   if (span.length() + kTransit > evidence.history.queues[queue].deduplication_window ||
       evidence.may_be_absent(queue, span) || evidence.may_be_unlogged(queue, message))
     return publishes.size();
-  // A channel that repeats a confirmed message does so on purpose.
-  std::size_t stored = 1;
-  for (std::size_t n = 1; n < publishes.size(); ++n)
-    if (publishes[n - 1].confirmed_at != kNever &&
-        publishes[n - 1].connection == publishes[n].connection)
-      ++stored;
-  return stored;
+  return 1;
 }
 
 void check_windows(const Evidence& evidence, Verdict& verdict) {

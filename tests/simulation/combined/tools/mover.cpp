@@ -53,7 +53,7 @@ class MessageTransfer final : public broker::Publisher,
     const broker::PublishBatchRef batch(new broker::PublishBatch(shared_from_this()));
     batch->block = std::move(record);
     batch->count = 1;
-    batch->publisher_tag = broker::kExemptTag;
+    batch->traits.role = broker::PublisherTraits::Role::mover;
     const broker::RecordRef only{0, 0};
     batch->expect();
     target.publish(*batch, {&only, 1});

@@ -1,0 +1,43 @@
+#pragma once
+// The facts about a publisher that a queue needs for deduplication. ../once/README.md describes
+// their effects. Pure.
+
+#include <cstdint>
+
+namespace warren::broker {
+
+struct PublisherTraits {
+  /// The numbers are stored and sent.
+  enum class Role : std::uint8_t {
+    unknown = 0,    ///< The batch has no message ids, or comes from another queue.
+    publisher = 1,  ///< The channel has never received a delivery.
+    consumer = 2,   ///< The channel has received deliveries.
+    worker = 3,     ///< The channel holds a delivery of a queue that the batch goes to.
+    shovel = 4,
+    mover = 5,  ///< The messages take the place of deliveries that are settled with them.
+  };
+
+  Role role{Role::unknown};
+  bool is_stomp{false};
+
+  /// Returns the number in pipes and parcels. A leader of release 0.8.0 drops a repetition only if
+  /// its number differs from that of the original, so the number includes the time of the publish.
+  std::uint32_t encode(std::uint64_t wall_ms) const {
+    if (role == Role::unknown) return 0;
+    if (role == Role::mover) return kMover;
+    return static_cast<std::uint32_t>(wall_ms << kTimeShift) |
+           static_cast<std::uint32_t>(role) << kRoleShift | (is_stomp ? kStomp : 0U);
+  }
+  /// Release 0.8.0 sends a random odd number for a channel.
+  static PublisherTraits decode(std::uint64_t number) {
+    if (number == kMover) return {Role::mover};
+    const std::uint64_t role = number % 2 != 0 ? 1 : number >> kRoleShift & kRoleMask;
+    return {static_cast<Role>(role), (number & kStomp) != 0};
+  }
+
+ private:
+  static constexpr std::uint32_t kMover = 2, kStomp = 4;
+  static constexpr std::uint32_t kRoleShift = 3, kRoleMask = 7, kTimeShift = 8;
+};
+
+}  // namespace warren::broker
