@@ -78,4 +78,27 @@ void draw_deduplication_windows(Prng& prng, Plan& plan) {
   }
 }
 
+void draw_repeating_clients(const Prng& original, Plan& plan) {
+  Prng prng = generator_for("repeating clients", original);
+  if (!plan.has_observer && prng.chance(1, 4)) {
+    Flow flow;
+    flow.name = fmt::format("f{}", plan.flows.size());
+    Queue queue{flow.name + "q0", pick(prng, {Queue::Type::quorum, Queue::Type::classic})};
+    queue.deduplication_window = 3'600 * kSecond;
+    const std::vector keys{0, 1, 2, 3, 4, 5};
+    flow.queues = {{plan.queues.size(), keys}};
+    for (int count = pick(prng, {1, 2}); count > 0; --count)
+      flow.queues[0].workers.push_back({.prefetch = pick<std::uint16_t>(prng, {1, 20}),
+                                        .job_time = kSecond / 4,
+                                        .polls = prng.chance(1, 4),
+                                        .republishes = true});
+    flow.publishers = {{.keys = keys, .longest_gap = 2 * kSecond, .sets_message_ids = true}};
+    plan.queues.push_back(queue);
+    plan.flows.push_back(std::move(flow));
+  }
+  for (Flow& flow : plan.flows)
+    for (PublisherPlan& publisher : flow.publishers)
+      publisher.stamps_attempts = publisher.sets_message_ids && prng.chance(2, 3);
+}
+
 }  // namespace warren::simulation::combined

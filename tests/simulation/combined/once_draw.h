@@ -10,5 +10,8 @@ namespace warren::simulation::combined {
 void add_flow_with_commits(Prng& prng, Plan& plan);
 /// Gives some durable queues a window, and makes their publishers set message ids.
 void draw_deduplication_windows(Prng& prng, Plan& plan);
+/// Lets some publishers stamp their attempts, and may add a flow whose workers publish jobs again.
+/// Order: last, because the tools that recognise a message by its body must not see that flow.
+void draw_repeating_clients(const Prng& original, Plan& plan);
 
 }  // namespace warren::simulation::combined

@@ -174,6 +174,7 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   if (queue.deduplication_window != 0)
     text += fmt::format(", a deduplication window of {}", time_text(queue.deduplication_window));
   if (std::ranges::any_of(plan.workers, &WorkerPlan::uses_transactions)) text += ", commits";
+  if (std::ranges::any_of(plan.workers, &WorkerPlan::republishes)) text += ", republishing workers";
   if (!plan.policy_limits.empty()) text += ", changing limits";
   if (queue.type != Queue::Type::mqtt_session)
     for (const WorkerPlan& worker : plan.workers) text += access_text(worker.access);
@@ -254,6 +255,7 @@ Plan draw_plan(Prng& prng) {
   draw_access(prng, plan);
   draw_load(prng, plan);
   draw_crashes(prng, plan);
+  draw_repeating_clients(prng, plan);
   return plan;
 }
 

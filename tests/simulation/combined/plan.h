@@ -49,6 +49,7 @@ struct WorkerPlan {
   bool crashes{false};      ///< It vanishes at each poisonous message, and fails at no other.
   Micros answer_period{0};  ///< A crashing worker acknowledges at this interval, or else at once.
   bool deletes_letter_exchange{false};  ///< It sometimes does so right behind a rejection.
+  bool republishes{false};  ///< It publishes some jobs again, and then acknowledges them.
 };
 
 /// A change of the metadata that the operator makes again and again.
@@ -106,6 +107,7 @@ struct PublisherPlan {
   bool is_named{false};  ///< Its stream drops the publishing ids that it repeats.
   int burst{0};          ///< Now and then it sends this many messages at once.
   bool sends_huge_messages{false};
+  bool stamps_attempts{false};        ///< A tracer gives each of its attempts another header.
   bool binds_without_waiting{false};  ///< Some of its publishes follow a binding with `nowait`.
   bool sends_oversized_message{
       false};  ///< One message is too large for a publish to a quorum queue.

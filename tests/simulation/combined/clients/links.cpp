@@ -135,6 +135,8 @@ class LinkPublisher final : public LinkUser {
       writer.string(message.message_id);
     writer.null().null().string(key).end_fields(properties);  // The subject is the key.
     const auto headers = writer.described(kLinkApplicationProperties).begin_map();
+    if (plan_.stamps_attempts)
+      writer.string("traceparent").string(std::to_string(message.publishes.size()));
     writer.string("key").string(key).end_map(headers);
     writer.described(kLinkData).binary(body_of(id, history_.messages[id].is_huge));
     return sections;

@@ -78,6 +78,8 @@ amqp::BasicProperties Outbox::properties_of(MessageId id) const {
   const Message& message = scene_.history.messages[id];
   amqp::BasicProperties properties = basic_properties_of(flow_, message);
   properties.headers->set("x-deduplication-header", FieldValue(std::to_string(id)));
+  if (plan_.stamps_attempts)
+    properties.headers->set("traceparent", FieldValue(std::to_string(message.publishes.size())));
   if (message.delay != 0) properties.headers->set("x-delay", FieldValue(message.delay / 1'000));
   return properties;
 }

@@ -2,6 +2,7 @@
 #include <deque>
 #include <utility>
 
+#include "node/message/delivery_mark.h"
 #include "node/message/properties.h"
 #include "tests/simulation/combined/checker/evidence.h"
 #include "tests/simulation/combined/clients/amqp_client.h"
@@ -11,6 +12,9 @@
 
 namespace warren::simulation::combined {
 namespace {
+
+/// Has the number of a job that a worker has published again. The window does not compare it.
+constexpr const char* kNumberOfRetry = "tracestate";
 
 class Worker final : public AmqpClient {
  public:
@@ -26,6 +30,7 @@ class Worker final : public AmqpClient {
   struct Job {
     std::uint64_t tag;
     std::size_t delivery;
+    std::string properties{}, body{};  ///< only of a worker that republishes
   };
 
   bool is_done() const override {
@@ -51,10 +56,14 @@ class Worker final : public AmqpClient {
     polled_at_ = kNever;
     has_found_nothing_ = false;
     committer_.on_new_connection();
+    retry_.reset();
     queue_.lifetime == Queue::Lifetime::auto_delete ? declare_queue() : begin_work();
   }
 
   void begin_work() {
+    if (plan_.republishes)
+      return amqp_->call<amqp::ConfirmSelectOk>(amqp::ConfirmSelect{},
+                                                [this](const auto&) { ask_for_jobs(); });
     if (!plan_.uses_transactions) return ask_for_jobs();
     amqp_->call<amqp::TxSelectOk>(amqp::TxSelect{}, [this](const auto&) { ask_for_jobs(); });
   }
@@ -122,6 +131,7 @@ class Worker final : public AmqpClient {
     polled_at_ = kNever;
     has_found_nothing_ = false;
     const std::size_t delivery = record_delivery(queue_id_, message.body, message.redelivered);
+    if (plan_.republishes) return keep_whole(message, delivery);
     if (queue_.type == Queue::Type::stream) {
       const auto properties = amqp::decode_properties(message.properties);
       next_offset_ = properties->headers->find("x-stream-offset")->as_int().value() + 1;
@@ -132,8 +142,47 @@ class Worker final : public AmqpClient {
     record_answer(delivery, Delivery::Answer::acknowledged);
   }
 
+  void keep_whole(const shovel::Incoming& message, std::size_t delivery) {
+    const auto properties = amqp::decode_properties(message.properties);
+    if (const FieldValue* number = properties->headers->find(kNumberOfRetry))
+      history_.deliveries[delivery].message = static_cast<MessageId>(number->as_int().value());
+    jobs_.push_back(
+        {message.tag, delivery, std::string(message.properties), std::string(message.body)});
+  }
+
+  /// The retry is a new message for the checker. Some workers build its headers without the mark.
+  /// A redelivered job is left out, because its retry would repeat the one of an earlier delivery.
+  bool republish_first() {
+    const Job& job = jobs_.front();
+    const Delivery& delivery = history_.deliveries[job.delivery];
+    if (scene_.phase != Phase::traffic || delivery.is_redelivered || !world_.prng.chance(1, 3))
+      return false;
+    retry_ = history_.messages.size();
+    Message retry = history_.messages[delivery.message];
+    retry.publishes = {{connection_id_, world_.now()}};
+    history_.messages.push_back(std::move(retry));
+    auto properties = amqp::decode_properties(job.properties);
+    properties->headers->set(kNumberOfRetry, FieldValue(static_cast<std::int64_t>(*retry_)));
+    if (world_.prng.chance(1, 3))
+      std::erase_if(properties->headers->entries(),
+                    [](const auto& entry) { return entry.first == broker::kDeliveryMarkHeader; });
+    world_.trace("{} publishes m{} again as m{}", name(), delivery.message, *retry_);
+    amqp_->publish({0, "", queue_.name, false, false}, amqp::encode_properties(*properties),
+                   job.body, {});
+    return true;
+  }
+
+  void on_confirm(std::uint64_t /*number*/, bool /*multiple*/, bool accepted) override {
+    Publish& publish = history_.messages[std::exchange(retry_, {}).value()].publishes.back();
+    (accepted ? publish.confirmed_at : publish.refused_at) = world_.now();
+    answer(1);
+  }
+
   void work() override {
     constexpr Micros kLongJob = 12 * kSecond;
+    if (retry_ && world_.now() - history_.messages[*retry_].sent_at() > patience_)
+      return hang_up("it gets no confirm");
+    if (retry_) return;
     while (!jobs_.empty()) {
       Micros& began_at = history_.deliveries[jobs_.front().delivery].work_began_at;
       if (began_at == kNever) {
@@ -145,6 +194,7 @@ class Worker final : public AmqpClient {
       const bool leaves =
           plan_.closes_at_once && scene_.phase == Phase::traffic && world_.prng.chance(1, 6);
       if (plan_.uses_transactions) return commit(leaves);
+      if (plan_.republishes && republish_first()) return;
       answer(leaves ? jobs_.size() : 1);
       if (leaves) return leave_at_once();
       is_hurried_ = false;
@@ -195,6 +245,7 @@ class Worker final : public AmqpClient {
   Micros starts_at_;
   Committer committer_;
   std::deque<Job> jobs_;
+  std::optional<MessageId> retry_;  ///< of the first job, while it awaits its confirm
   Micros job_ends_at_{0};
   std::int64_t next_offset_{0};
   Micros polled_at_{kNever};  ///< while a get awaits its answer
