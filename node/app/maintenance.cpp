@@ -15,7 +15,6 @@ namespace {
 
 constexpr Millis kFirstGap = 2'000;
 constexpr Millis kLastGap = 120'000;
-constexpr Millis kHoldBack = 2'000;  // a drained node may keep the lead of some queues
 
 }  // namespace
 
@@ -26,8 +25,6 @@ void Maintenance::drain(Millis spread_ms) {
       "this node enters maintenance mode: it closes client connections and transfers its "
       "leaderships");
   links_.shell.close_ports();
-  links_.broker.queues().dead_letters().hold_back_movable(links_.clock.steady_ms() + kHoldBack +
-                                                          links_.queue_groups.syncs_ms(8));
   drain_ = Drain{links_.clock.steady_ms(), spread_ms, links_.shell.client_count()};
   links_.queue_groups.members_changed();
   tick();
@@ -38,7 +35,6 @@ Result<void> Maintenance::revive() {
   if (auto open = links_.identity.witness ? Result<void>() : links_.shell.open_ports(); !open)
     return open;
   drain_.reset();
-  links_.broker.queues().dead_letters().hold_back_movable(0);
   links_.queue_groups.members_changed();
   links_.log.warning(LogArea::general, "this node has left maintenance mode");
   return {};
@@ -64,8 +60,7 @@ membership::Standing Maintenance::reported_standing(raft::NodeId node) const {
 /// attempt on, a drained node resigns where a transfer fails.
 void Maintenance::hand_over() {
   const Millis now = links_.clock.steady_ms();
-  const broker::DeadLetters& letters = links_.broker.queues().dead_letters();
-  if (now < hand_over_at_ || (letters.holds_back() && letters.under_way_of_movable() != 0)) return;
+  if (now < hand_over_at_) return;
   const bool insists = drain_ && hand_over_gap_ != 0;
   const bool moved = drain_ || !links_.broker.options().node_alarm_scope
                          ? links_.queue_groups.hand_leaders_over({}, insists)
@@ -120,10 +115,6 @@ void Maintenance::tick() {
     may_stay = drain_->clients * static_cast<std::size_t>(drain_->spread_ms - passed) /
                static_cast<std::size_t>(drain_->spread_ms);
   links_.shell.send_clients_away("Node was put into maintenance mode", may_stay);
-}
-
-void Maintenance::look_at_dead_letters() {
-  if (drain_ && !stopping_ && links_.broker.queues().dead_letters().holds_back()) hand_over();
 }
 
 }  // namespace warren::server

@@ -61,9 +61,6 @@ class Maintenance {
 
   /// Call twice a second.
   void tick();
-  /// Call often. A drained node gives its leaderships away as soon as its dead letters have
-  /// arrived.
-  void look_at_dead_letters();
   /// Call when the app begins to stop. The stop sequence then takes over this class's work.
   void app_stops() { stopping_ = true; }
 

@@ -33,14 +33,12 @@ void DeadLetters::collect(const metadata::QueueDef& source, LetterStrategy strat
                    !open_->has_room_for(way, message.ticket)))
     flush();
   if (!open_) {
-    open_ =
-        std::make_shared<LetterRun>(source.uid, strategy, is_movable(source), restore_mark_in(way));
+    open_ = std::make_shared<LetterRun>(source.uid, strategy, restore_mark_in(way));
     owner_.want_turn();
   }
   const auto parts_before = std::ssize(open_->parts());
   open_->add({message.position, has_failed}, way, message.ticket);
   under_way_ += way.targets.size();
-  if (open_->is_movable()) of_movable_ += way.targets.size();
   if (strategy == LetterStrategy::unawaited) unawaited_ += way.targets.size();
   work_.budget().pay(kLetterCost + std::ssize(way.targets) * kLetterTargetCost +
                      (std::ssize(open_->parts()) - parts_before) * kLetterBatchCost +
@@ -54,10 +52,9 @@ void DeadLetters::flush() {
   const RunRef run = std::exchange(open_, nullptr);  // A target may have dead letters of its own.
   const RunKey key{run->source(), ++last_run_};
   sent_.emplace(key, run);
-  const bool movable = run->is_movable(), unawaited = run->strategy() == LetterStrategy::unawaited;
-  run->seal([this, key, movable, unawaited](metadata::QueueUid target, std::size_t letters) {
+  const bool unawaited = run->strategy() == LetterStrategy::unawaited;
+  run->seal([this, key, unawaited](metadata::QueueUid target, std::size_t letters) {
     under_way_ -= letters;
-    if (movable) of_movable_ -= letters;
     if (unawaited) unawaited_ -= letters;
     on_settled(key, target);
   });
@@ -192,8 +189,7 @@ bool DeadLetters::awaits_metadata(const metadata::QueueDef& source, const std::s
 
 /// A queue that is about to be deleted cannot leave its letters to a later leader.
 bool DeadLetters::holds_back(const metadata::QueueDef& def) const {
-  const bool is_leaving = holds_all_ || (is_movable(def) && holds_back());
-  return (is_leaving && !owner_.awaits_letters_of(def.uid)) || wide_runs_.has_run_of(def.uid);
+  return (holds_all_ && !owner_.awaits_letters_of(def.uid)) || wide_runs_.has_run_of(def.uid);
 }
 
 bool DeadLetters::may_repeat(metadata::QueueUid source) const {

@@ -62,16 +62,13 @@ class DeadLetters {
   void forget(metadata::QueueUid queue, Why why);
 
   /// Makes the queues postpone the dead letters that can wait, so that those in flight are answered
-  /// before the node stops. hold_back_movable() applies only until `until`, and only to queues
-  /// whose leadership can be transferred.
+  /// before the node stops.
   void hold_back_all() { holds_all_ = true; }
-  void hold_back_movable(Millis until) { held_until_ = until; }
-  bool holds_back() const { return holds_all_ || clock_.steady_ms() < held_until_; }
+  bool holds_back() const { return holds_all_; }
   bool holds_back(const metadata::QueueDef& def) const;
   /// The dead letters that some target has not answered. They would be lost or duplicated if this
   /// node stopped now.
   std::size_t under_way() const { return under_way_ + answered_.size(); }
-  std::size_t under_way_of_movable() const { return of_movable_ + answered_.size(); }
   /// Those under way that their source has already removed, so that nobody can send them again.
   std::size_t unawaited() const { return unawaited_; }
 
@@ -130,9 +127,6 @@ class DeadLetters {
   /// Returns true if more runs are left.
   bool report_some();
   void report(const LetterRun& run);
-  static bool is_movable(const metadata::QueueDef& def) {
-    return def.moves() && def.replicas.size() > 1;
-  }
   bool may_tell(metadata::QueueUid queue);
   void tell_kept(const metadata::QueueDef& def, std::string_view why);
   void tell_dropped(metadata::QueueUid queue);
@@ -150,9 +144,8 @@ class DeadLetters {
   bool is_in_line_{false};
   RetriedLetters retried_;
   std::uint64_t last_run_{0};
-  std::size_t under_way_{0}, of_movable_{0}, unawaited_{0};
+  std::size_t under_way_{0}, unawaited_{0};
   bool holds_all_{false};
-  Millis held_until_{0};
   std::map<metadata::QueueUid, Millis> told_;
   /// By source queue: the target and the steady time of the last refusal.
   std::map<metadata::QueueUid, std::pair<metadata::QueueUid, Millis>> restore_refusals_;

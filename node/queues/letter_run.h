@@ -37,13 +37,11 @@ class LetterRun {
   };
   using Settled = std::function<void(metadata::QueueUid target, std::size_t letters)>;
 
-  LetterRun(metadata::QueueUid source, LetterStrategy strategy, bool is_movable,
-            RestoreMark mark = 0)
-      : source_(source), strategy_(strategy), is_movable_(is_movable), restore_mark_(mark) {}
+  LetterRun(metadata::QueueUid source, LetterStrategy strategy, RestoreMark mark = 0)
+      : source_(source), strategy_(strategy), restore_mark_(mark) {}
 
   metadata::QueueUid source() const { return source_; }
   LetterStrategy strategy() const { return strategy_; }
-  bool is_movable() const { return is_movable_; }
   /// That of all its letters.
   RestoreMark restore_mark() const { return restore_mark_; }
   const std::vector<Letter>& letters() const { return letters_; }
@@ -73,7 +71,6 @@ class LetterRun {
 
   metadata::QueueUid source_;
   LetterStrategy strategy_;
-  bool is_movable_;
   RestoreMark restore_mark_;
   bool has_stream_{false};
   std::shared_ptr<PublishTerms> terms_;  ///< null unless the letters have numbers

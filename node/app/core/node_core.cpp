@@ -206,7 +206,6 @@ void NodeCore::tick() {
 void NodeCore::tick_members() {
   if (is_down_) return;
   if (broker().catalogue().members().size() < 2) return queue_groups().tick();
-  maintenance_->look_at_dead_letters();
   stack_.tick_members();
   links_.loop.want_turn();
 }
