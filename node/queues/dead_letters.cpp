@@ -20,6 +20,10 @@ bool outlives_its_node(const metadata::QueueDef& def) {
   return def.moves() || def.outlasts_clients();
 }
 
+bool was_refused_for(const PublishBatch& batch, RefusalReason reason) {
+  return std::ranges::count(batch.refusals, reason, &Refusal::reason) != 0;
+}
+
 RestoreMark restore_mark_in(const Departure& way) {
   return way.block ? MessageView(way.block->data()).restore_mark() : 0;
 }
@@ -52,12 +56,12 @@ void DeadLetters::flush() {
   const RunRef run = std::exchange(open_, nullptr);  // A target may have dead letters of its own.
   const RunKey key{run->source(), ++last_run_};
   sent_.emplace(key, run);
-  const bool unawaited = run->strategy() == LetterStrategy::unawaited;
-  run->seal([this, key, unawaited](metadata::QueueUid target, std::size_t letters) {
-    under_way_ -= letters;
-    if (unawaited) unawaited_ -= letters;
-    on_settled(key, target);
-  });
+  run->seal(
+      [this, key, strategy = run->strategy()](metadata::QueueUid target, std::size_t letters) {
+        if (strategy != LetterStrategy::parcel) under_way_ -= letters;
+        if (strategy == LetterStrategy::unawaited) unawaited_ -= letters;
+        on_settled(key, target);
+      });
   wide_runs_.publish(run);
   end_wait(key);
 }
@@ -102,6 +106,74 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   collect(def, LetterStrategy::kept, message, way, lacks_route || must_wait);
 }
 
+bool DeadLetters::send_parcel(metadata::QueueUid source, const Delivery& message,
+                              const ParcelAttempt& attempt) {
+  constexpr WorkUnits kParcelCost = 2'000, kParcelBytesPerUnit = 4;
+  while (open_) flush();
+  if (wide_runs_.has_run_of(source)) return false;
+  attempt.lines.begin_attempt(message.position);
+  bool must_wait = false;
+  // The time to live of a message must not pass while its commit waits for a target or a leader.
+  auto parcel = open_parcel(
+      message.message, clock_.wall_ms(), *message.block,
+      [&](metadata::QueueUid target) { return attempt.is_prompt && queues_.served(target); },
+      [&](OpenParcel& routes) {
+        must_wait = leave_out_waiting(message.position, routes, attempt);
+      });
+  WARREN_ASSERT(parcel.has_value());
+  work_.budget().pay(
+      kParcelCost + (parcel->block ? std::ssize(parcel->block->bytes()) / kParcelBytesPerUnit : 0));
+  open_ = std::make_shared<LetterRun>(source, LetterStrategy::parcel);
+  open_->add_parcel(message.position, std::move(*parcel), *message.ticket, queues_);
+  if (must_wait) open_->fail_parcel();
+  flush();
+  return true;
+}
+
+bool DeadLetters::leave_out_waiting(Position position, OpenParcel& parcel,
+                                    const ParcelAttempt& attempt) const {
+  TargetLines& lines = attempt.lines;
+  std::vector<TargetLines::Stop> route;
+  for (const auto& [target, records] : parcel.parts) {
+    if (!lines.lacks(position, target)) continue;
+    if (!has_ended(target, lines))
+      route.push_back({target, target, false, static_cast<std::uint32_t>(records.size())});
+    else if (!parcel.origins.empty())
+      for (const RecordRef& record : records)
+        attempt.returned.push_back(parcel.origins[record.number]);
+  }
+  lines.set_route(position, std::move(route), false);
+  work_.budget().pay(std::ssize(parcel.parts) * kLetterTargetCost);
+  const TransferHost& host = queues_;
+  const Millis now = clock_.steady_ms();
+  bool must_wait = false;
+  std::erase_if(parcel.parts, [&](const auto& part) {
+    const auto target = host.find_target(part.first);
+    const bool is_available = target && target->takes_publishes();
+    if (is_available) lines.note_available(part.first);
+    const TargetLines::Verdict verdict = lines.offer(position, part.first, now);
+    if (verdict == TargetLines::Verdict::send && is_available) return false;
+    if (verdict == TargetLines::Verdict::send)
+      lines.on_answer(position, part.first,
+                      target ? TargetLines::Answer::unavailable : TargetLines::Answer::unknown,
+                      now);
+    must_wait |= verdict != TargetLines::Verdict::skip;
+    return true;
+  });
+  return must_wait;
+}
+
+/// A queue that this node has never known may have been declared through another node just now.
+bool DeadLetters::has_ended(metadata::QueueUid target, const TargetLines& lines) const {
+  constexpr Millis kDeclarationSpreadMs = 3'000;  // to every node with a lease
+  const TransferHost& host = queues_;
+  if (const auto queue = host.find_target(target)) return metadata::is_remainder(queue->def());
+  const Millis now = clock_.steady_ms();
+  const std::optional<Millis> since = lines.unknown_since(target, now);
+  return !since || (host.is_deleted(target) &&
+                    (host.knows_later_queue(target) || now - *since >= kDeclarationSpreadMs));
+}
+
 bool DeadLetters::leave_out_held(const metadata::QueueDef& source, Departure& way) {
   return std::erase_if(way.targets, [&](const auto& target) {
            if (!std::ranges::binary_search(way.held, target->def().uid)) return false;
@@ -112,14 +184,15 @@ bool DeadLetters::leave_out_held(const metadata::QueueDef& source, Departure& wa
          }) != 0;
 }
 
-TargetLines* DeadLetters::lines_of(metadata::QueueUid source) const {
-  const auto queue = queues_.queue(source);
-  return queue ? target_lines_of(*queue) : nullptr;
+TargetLines* DeadLetters::lines_of(metadata::QueueUid source, LetterStrategy strategy) const {
+  const auto queue = strategy >= LetterStrategy::kept ? queues_.queue(source) : nullptr;
+  if (!queue) return nullptr;
+  return strategy == LetterStrategy::parcel ? parcel_lines_of(*queue) : target_lines_of(*queue);
 }
 
 bool DeadLetters::leave_out_waiting(const metadata::QueueDef& source, Position position,
                                     Departure& way, bool reached_some) {
-  TargetLines* const lines = lines_of(source.uid);
+  TargetLines* const lines = lines_of(source.uid, LetterStrategy::kept);
   if (lines == nullptr) {  // The leadership has just ended.
     way.targets.clear();
     return true;
@@ -149,27 +222,33 @@ bool DeadLetters::leave_out_waiting(const metadata::QueueDef& source, Position p
 /// The lines learn of a refusal at once, so that no later message is sent in between.
 void DeadLetters::tell_lines(const RunKey& key, metadata::QueueUid target) {
   using Answer = TargetLines::Answer;
-  TargetLines* const lines = lines_of(key.first);
-  if (lines == nullptr) return;
   const LetterRun& run = *sent_.at(key);
+  TargetLines* const lines = lines_of(key.first, run.strategy());
+  if (lines == nullptr) return;
+  const bool is_parcel = run.strategy() == LetterStrategy::parcel;
   const LetterRun::Part& part = run.parts().at(target);
   PublishBatch& batch = *part.batch;
   if (batch.withdrawn) batch.reject(0);  // It may have been answered without being sent.
   Answer answer = Answer::accepted;
   if (!batch.rejected.empty()) {
     const metadata::QueueDef* const def = owner_.listed(target);
-    answer = is_down(target) ? Answer::unavailable : Answer::refused;
-    if (def != nullptr &&
+    const bool is_away =
+        is_parcel ? was_refused_for(batch, RefusalReason::outage) : is_down(target);
+    answer = is_away ? Answer::unavailable : Answer::refused;
+    if (def != nullptr && !is_parcel &&
         never_fits(owner_.settings_for(*def), MessageView(batch.block->data()).body_size()))
       answer = Answer::too_large;
   }
   lines->on_answer(run.letters().front().position, part.line, answer, clock_.steady_ms());
-  if (answer == Answer::accepted || answer == Answer::too_large || batch.withdrawn) return;
+  if (answer == Answer::accepted || answer == Answer::too_large || batch.withdrawn || is_parcel)
+    return;
   // The target's next leader would not know of the refusal, and would accept the successors.
   // After an outage, the same holds for the parts that are not published yet.
   for (auto at = sent_.upper_bound(key); at != sent_.end() && at->first.first == key.first; ++at)
     if (const auto later = at->second->parts().find(target); later != at->second->parts().end())
-      if (answer == Answer::refused || later->second.target) later->second.batch->withdrawn = true;
+      if (at->second->strategy() == run.strategy() &&
+          (answer == Answer::refused || later->second.target))
+        later->second.batch->withdrawn = true;
 }
 
 /// The rules follow those for a publish with a confirm, because the source forgets the message.
@@ -249,18 +328,18 @@ void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
   const auto found = sent_.find(key);
   if (found == sent_.end()) return;  // The queue has since been deleted or led by another member.
   LetterRun& run = *found->second;
-  if (run.strategy() == LetterStrategy::kept) tell_lines(key, target);
+  tell_lines(key, target);
   if (!run.parts().at(target).batch->rejected.empty()) on_refused(run, target);
   end_wait(key);
 }
 
 /// The default strategy gives a letter up only for a target that is full or transient.
 void DeadLetters::on_refused(LetterRun& run, metadata::QueueUid target) {
+  if (run.strategy() == LetterStrategy::parcel) return run.fail_parcel();
   const LetterRun::Part& part = run.parts().at(target);
   const bool spares_live = run.restore_mark() != 0 && drops_oldest(target);
   if (spares_live) restore_refusals_[run.source()] = {target, clock_.steady_ms()};
-  const bool is_full =
-      std::ranges::count(part.batch->refusals, RefusalReason::maxlen, &Refusal::reason) != 0;
+  const bool is_full = was_refused_for(*part.batch, RefusalReason::maxlen);
   const bool is_awaited =
       run.strategy() == LetterStrategy::awaited && (spares_live || (part.is_durable && !is_full));
   if (!is_awaited && run.strategy() != LetterStrategy::kept) return tell_dropped(run.source());
@@ -305,7 +384,8 @@ void DeadLetters::report(const LetterRun& run) {
   if (!queue) return;
   const auto& letters = run.letters();
   work_.budget().pay((std::ssize(letters) + std::ssize(run.parts())) * kLetterAnswerCost);
-  if (std::ranges::any_of(letters, &LetterRun::Letter::has_failed)) {
+  if (run.strategy() != LetterStrategy::parcel &&
+      std::ranges::any_of(letters, &LetterRun::Letter::has_failed)) {
     tell_kept(queue->def(), "not all target queues accept them");
     for (const auto& [target, part] : run.parts())
       for (const RecordRef& record : part.records)
@@ -329,15 +409,15 @@ void DeadLetters::retry_unless(Waits& waits,
 }
 
 /// Forgets the queue's dead letters in flight. The next leader sends them again, and a target
-/// might not recognise a much later copy from this node. With the default strategy, the
-/// dead letters of a deleted queue are still delivered.
+/// might not recognise a much later copy from this node. A deleted queue's parcels are
+/// still delivered, and so are its dead letters with the default strategy.
 void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   if (open_ && open_->source() == queue) flush();
   const auto first = sent_.lower_bound({queue, 0}), end = sent_.lower_bound({queue + 1, 0});
   for (auto at = first; at != end; ++at) {
     const LetterStrategy strategy = at->second->strategy();
     if (strategy == LetterStrategy::kept ||
-        (strategy == LetterStrategy::awaited && why == Why::deposed))
+        (strategy != LetterStrategy::unawaited && why == Why::deposed))
       for (const auto& [target, part] : at->second->parts()) part.batch->withdrawn = true;
   }
   sent_.erase(first, end);

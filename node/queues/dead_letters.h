@@ -1,6 +1,6 @@
 #pragma once
-// Routes the dead letters of this node's queues and the due messages of delayed exchanges, and
-// tracks whether they arrived.
+// Sends the dead letters, the due messages and the parcels of this node's queues to their targets,
+// and tracks whether they have arrived. queue/once/README.md describes the steps.
 
 #include <cstdint>
 #include <deque>
@@ -25,6 +25,7 @@
 namespace warren::broker {
 
 class LetterRun;
+struct OpenParcel;
 class Queues;
 class TargetLines;
 enum class LetterStrategy : std::uint8_t;
@@ -45,6 +46,9 @@ class DeadLetters {
   /// Sends a dead letter at least once. The source queue keeps the message until it is told that
   /// the dead letter has arrived.
   void send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
+  /// As QueueHost::send_parcel.
+  bool send_parcel(metadata::QueueUid source, const Delivery& message,
+                   const ParcelAttempt& attempt);
   /// Publishes the collected dead letters.
   void flush();
   /// Reports the outcomes to the source queues. Call once per turn.
@@ -111,7 +115,11 @@ class DeadLetters {
   /// The same for the targets that a delayed message must wait for in their lines.
   bool leave_out_waiting(const metadata::QueueDef& source, Position position, Departure& way,
                          bool reached_some);
-  TargetLines* lines_of(metadata::QueueUid source) const;
+  /// The same for the parts of a parcel.
+  bool leave_out_waiting(Position position, OpenParcel& parcel, const ParcelAttempt& attempt) const;
+  bool has_ended(metadata::QueueUid target, const TargetLines& lines) const;
+  /// Null unless the source keeps such messages in order.
+  TargetLines* lines_of(metadata::QueueUid source, LetterStrategy strategy) const;
   void tell_lines(const RunKey& key, metadata::QueueUid target);
   bool is_down(metadata::QueueUid target) const;
   /// Whether the queue is available, and has a limit that removes its oldest messages.

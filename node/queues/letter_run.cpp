@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/bound.h"
 #include "base/plumbing/hashes.h"
 #include "node/queues/queue/once/transfer_numbers.h"
 
@@ -32,21 +33,37 @@ std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way) {
 }
 
 bool LetterRun::has_room_for(const Departure& way, const TransferTicket* ticket) const {
-  constexpr std::size_t kMostLetters = 512, kMostBytes = 128 << 10;
+  static constexpr Bound<std::size_t> kMostLetters{"letters of a run", 512, 1};
+  constexpr std::size_t kMostBytes = 128 << 10;
   const std::uint64_t tenure = ticket == nullptr ? 0 : ticket->id.tenure;
   return letters_.size() < kMostLetters && tenure == (terms_ ? terms_->transfer->tenure : 0) &&
          bytes_ + (way.block ? way.block->size() : 0) <= kMostBytes;
 }
 
+void LetterRun::add_number(const TransferTicket& ticket) {
+  if (!terms_)
+    terms_ =
+        std::make_shared<PublishTerms>(PublishTerms{ticket.numbers->describe(ticket.id.tenure)});
+  WARREN_ASSERT(ticket.numbers->is_open(ticket.id) && terms_->transfer->tenure == ticket.id.tenure);
+  terms_->transfer->numbers.push_back(ticket.id.number);
+}
+
+void LetterRun::add_parcel(Position position, OpenParcel parcel, const TransferTicket& ticket,
+                           const TransferHost& host) {
+  add_number(ticket);
+  terms_->limits = PublishTerms::Limits::waived;
+  letters_.push_back({position});
+  records_.push_back(std::move(parcel.block));
+  record_count_ = parcel.count;
+  traits_ = parcel.traits;
+  for (auto& [uid, records] : parcel.parts)
+    parts_.emplace_hint(parts_.end(), uid,
+                        Part{host.find_target(uid), std::move(records), nullptr, uid, true});
+}
+
 void LetterRun::add(Letter letter, const Departure& way, const TransferTicket* ticket) {
-  if (ticket != nullptr) {
-    if (!terms_)
-      terms_ = std::make_shared<PublishTerms>(
-          PublishTerms{ticket->numbers->describe(ticket->id.tenure)});
-    terms_->transfer->numbers.push_back(ticket->id.number);
-  }
-  const RecordRef record{static_cast<std::uint32_t>(letters_.size()),
-                         static_cast<std::uint32_t>(bytes_)};
+  if (ticket != nullptr) add_number(*ticket);
+  const RecordRef record{record_count_++, static_cast<std::uint32_t>(bytes_)};
   letters_.push_back(letter);
   if (way.targets.empty()) return;
   records_.push_back(way.block);
@@ -79,7 +96,8 @@ void LetterRun::seal(const Settled& settled) {
         [settled, target = uid, count = part.records.size()] { settled(target, count); })));
     part.batch->block = block;
     part.batch->terms = terms_;
-    part.batch->count = static_cast<std::uint32_t>(letters_.size());
+    part.batch->count = record_count_;
+    part.batch->traits = traits_;
   }
 }
 

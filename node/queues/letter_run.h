@@ -1,5 +1,6 @@
 #pragma once
-// Consecutive dead letters of one queue, which each target gets as one batch. Owned by DeadLetters.
+// Consecutive dead letters of one queue, or one of its parcels. Each target gets them as one batch.
+// Owned by DeadLetters.
 
 #include <cstddef>
 #include <cstdint>
@@ -8,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "node/queues/queue/once/parcel.h"
 #include "node/queues/queues_owner.h"
 
 namespace warren::broker {
@@ -16,6 +18,7 @@ enum class LetterStrategy : std::uint8_t {
   unawaited,  ///< the source has removed the message
   awaited,    ///< the source keeps it until each durable target has accepted it or is full
   kept,       ///< the source keeps it until each target has accepted it
+  parcel,     ///< as `kept`, but no length limit applies, and a deleted target is not replaced
 };
 
 /// The line in which a delayed message waits for the queue. See TargetLines.
@@ -27,7 +30,7 @@ class LetterRun {
     Position position{0};
     bool has_failed{false};  ///< it must be sent again
   };
-  /// The letters for one target. A record's number is an index into letters().
+  /// The letters for one target. A record's number is an index into letters(), or into the parcel.
   struct Part {
     std::shared_ptr<QueueEndpoint> target;  ///< null once the part is published
     std::vector<RecordRef> records;
@@ -55,18 +58,25 @@ class LetterRun {
   /// `ticket` is null for a letter without a number.
   bool has_room_for(const Departure& way, const TransferTicket* ticket) const;
   void add(Letter letter, const Departure& way, const TransferTicket* ticket);
+  /// Requires: the run is empty, and `host` finds all targets of the parcel.
+  void add_parcel(Position position, OpenParcel parcel, const TransferTicket& ticket,
+                  const TransferHost& host);
   /// Ends the collection. `settled` is called once for each target, possibly after the run's end.
   void seal(const Settled& settled);
   /// The part that publish_next() sends; null after the last one. Requires: seal().
   Part* next_part() { return next_ == parts_.end() ? nullptr : &next_->second; }
+  /// The queue of that part, which a successor may have replaced. Requires: there is a next part.
+  metadata::QueueUid next_target() const { return next_->first; }
   /// A part without a target is only answered. Requires: there is a next part.
   void publish_next();
   /// Call once for each target, and once after seal(). The last call returns true.
   bool end_wait() { return ended_waits_++ == parts_.size(); }
   /// Marks the letters that the target has refused as failed, and takes them out of its part.
   void fail_refused(metadata::QueueUid target);
+  void fail_parcel() { letters_.front().has_failed = true; }
 
  private:
+  void add_number(const TransferTicket& ticket);
   BlockRef take_block();
 
   metadata::QueueUid source_;
@@ -77,6 +87,8 @@ class LetterRun {
   std::vector<Letter> letters_;
   std::vector<BlockRef> records_;
   std::size_t bytes_{0};
+  std::uint32_t record_count_{0};
+  PublisherTraits traits_;
   std::map<metadata::QueueUid, Part> parts_;
   std::map<metadata::QueueUid, Part>::iterator next_;
   std::size_t ended_waits_{0};

@@ -183,7 +183,10 @@ class Queues final : public QueueHost,
     auto queue = endpoint(uid);
     return queue ? queue : links_.owner.find_vacancy(uid);
   }
-  bool is_served_here(metadata::QueueUid uid) const override { return served_.contains(uid); }
+  bool send_parcel(QueueEndpoint& queue, const Delivery& parcel,
+                   const ParcelAttempt& attempt) override {
+    return dead_letters_.send_parcel(queue.def().uid, parcel, attempt);
+  }
   bool has_lasting_transfers() const override { return links_.owner.has_lasting_transfers(); }
   bool has_fair_delivery_limit() const override { return links_.owner.has_fair_delivery_limit(); }
   void note_given_up(const metadata::QueueDef& def) override { links_.owner.note_given_up(def); }

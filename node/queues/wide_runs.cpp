@@ -9,7 +9,9 @@ namespace warren::broker {
 /// The journal must write a removal and its dead letters in one batch.
 bool WideRuns::may_wait(const LetterRun& run) const {
   static constexpr Bound<std::size_t> kNarrowRun{"narrow run", 1'024, 1};
+  static constexpr Bound<std::size_t> kNarrowParcel{"narrow parcel", 64, 1};
   constexpr std::size_t kMostParts = 100'000;
+  if (run.strategy() == LetterStrategy::parcel) return run.parts().size() > kNarrowParcel;
   if (run.parts().size() <= kNarrowRun || parts_ >= kMostParts) return false;
   const auto source = queues_.served(run.source());
   return source && (source->def().moves() || !source->def().outlasts_clients());
@@ -38,14 +40,15 @@ void WideRuns::publish_next_of(metadata::QueueUid source) {
   // At this cost, a slice wakes fewer Raft groups than ReplicaNode serves in a turn.
   constexpr WorkUnits kLatePartCost = 10 * kMicrosecondOfWork;
   const std::shared_ptr<LetterRun> run = runs_.at(source);
+  const metadata::QueueUid target = run->next_target();
   LetterRun::Part& part = *run->next_part();
   if (&part == &run->parts().rbegin()->second) {
     runs_.erase(source);
     parts_ -= run->parts().size();
   }
-  const metadata::QueueUid target = part.target->def().uid;
-  part.target = part.batch->withdrawn ? nullptr : queues_.endpoint(target);
-  if (!part.target && run->strategy() == LetterStrategy::kept)  // The source routes them again.
+  const TransferHost& host = queues_;
+  part.target = part.batch->withdrawn ? nullptr : host.find_target(target);
+  if (!part.target && run->strategy() >= LetterStrategy::kept)  // The source routes them again.
     part.batch->reject(part.records, target, RefusalReason::unavailable);
   work_.budget().pay(kLatePartCost);
   run->publish_next();

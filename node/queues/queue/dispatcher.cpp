@@ -317,7 +317,7 @@ void Dispatcher::catch_up() {
 }
 
 void Dispatcher::on_dead_letter(Position p, bool accepted) {
-  if (!unready_.dead_letters().on_answer(p, accepted)) return;
+  if (unready_.outbox().on_answer(p, accepted) || !unready_.dead_letters().on_answer(p, accepted)) return;
   if (DelaySchedule* delayed = enqueuer_.delayed()) delayed->on_answer(p, accepted);
 }
 

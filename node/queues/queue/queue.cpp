@@ -500,6 +500,8 @@ TargetLines* target_lines_of(Queue& queue) {
   return delayed == nullptr ? nullptr : &delayed->lines();
 }
 
+TargetLines* parcel_lines_of(Queue& queue) { return queue.over() ? nullptr : queue.dispatcher_.unready().outbox().lines(); }
+
 void Queue::retry_dead_letters() {
   change([&] {
     dispatcher_.unready().dead_letters().retry_now();
@@ -645,6 +647,7 @@ void Queue::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
 void Queue::check_invariants() const {
   if (over()) return;
   dispatcher_.check_invariants();
+  if (!take_over_) dispatcher_.unready().outbox().check_invariants();
   if (take_over_ || settings_->delays) return;
   const QueueStats now = stats();
   WARREN_ASSERT(now.account.initial + now.account.received == now.account.departed() + now.ready + now.unacked);

@@ -75,7 +75,7 @@ class Queue final : public ServedQueue {
   /// in memory.
   void on_page_written(PageId page, bool success);
   void trim() override;
-  /// Answers QueueHost::dead_letter_kept and dead_letter_awaited. Either all targets have the
+  /// Answers send_parcel, dead_letter_kept and dead_letter_awaited. Either all targets have the
   /// message, or it must be sent again.
   void on_dead_letter(Position position, bool accepted);
   /// max_priority and single_active are fixed with the queue.
@@ -115,6 +115,7 @@ class Queue final : public ServedQueue {
   friend class Redefinition;
   friend bool awaits_dead_letters(ServedQueue& served);
   friend TargetLines* target_lines_of(Queue& queue);
+  friend TargetLines* parcel_lines_of(Queue& queue);
 
   void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override;
   void suspend_node(std::uint64_t member, HolderId first) override;
@@ -190,5 +191,7 @@ class Queue final : public ServedQueue {
 bool awaits_dead_letters(ServedQueue& served);
 /// Null unless the queue is sending the messages of an exchange.
 TargetLines* target_lines_of(Queue& queue);
+/// Null unless the queue has had a commit lately.
+TargetLines* parcel_lines_of(Queue& queue);
 
 }  // namespace warren::broker

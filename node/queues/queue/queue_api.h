@@ -47,6 +47,7 @@ inline constexpr HolderId kHoldersPerSession = HolderId{1} << 40;
 /// Stands for a node itself. It holds the claimed rejections and returns until the node has repeated them.
 inline constexpr HolderId kNodeHolder = 0;
 
+struct ParcelAttempt;
 struct TransferTicket;
 
 struct Delivery {
@@ -484,8 +485,10 @@ class TransferHost {
   /// The endpoint that takes the transfers for a queue on any node. For a deleted queue, that may be its successor, or one that is
   /// down. Null if there is none.
   virtual std::shared_ptr<QueueEndpoint> find_target(metadata::QueueUid) const { return nullptr; }
-  virtual bool is_served_here(metadata::QueueUid) const { return false; }
   virtual PublishDigest digest_of(const MessageView&, PublisherTraits) const { return {}; }
+  /// Sends a parcel to the targets that lack it. Queue::on_dead_letter answers, and never inside this call. The host may
+  /// publish to the calling queue. Returns false if the queue must try again in a later turn.
+  virtual bool send_parcel(QueueEndpoint&, const Delivery& /*parcel*/, const ParcelAttempt&) { return false; }
   /// Counts the fingerprints of deduplication windows; null = they have no share of a budget. Outlives the queue.
   virtual MemoryAccount* fingerprints_account() { return nullptr; }
 };

@@ -10,6 +10,7 @@
 #include "node/clients/transaction_commit.h"
 #include "node/message/copy_record.h"
 #include "node/queues/atomic_commit.h"
+#include "node/queues/queue/queue.h"
 #include "tests/node/broker/broker_fixture.h"
 
 namespace warren::broker::test {
@@ -205,6 +206,31 @@ TEST_F(OwedMessagesTest, OnlyTheMovedMessageWhoseTargetIsDeletedReturns) {
   EXPECT_EQ(ready("kept"), 1U);
   EXPECT_EQ(ready("jobs") + unacked("jobs"), 1U);
   EXPECT_EQ(call(client_, 1, amqp::BasicGet{0, "jobs", true}).body, "deleted");
+}
+
+TEST_F(OwedMessagesTest, CommitsWaitInOrderForARefusingTargetAndDelayNoOther) {
+  declare(client_, "copies");
+  const auto commit = [this](const std::string& body) {
+    TestClient& client = connect();
+    call(client, 1, amqp::TxSelect{});
+    for (const char* queue : {"jobs", "copies", "failed"})
+      client.send(publish_frame(1, Pub{"", queue, body}));
+    client.send(1, amqp::TxCommit{});
+    for (int n = 0; n < 3; ++n) sync();
+  };
+  set_refusing("copies", true);
+  for (const char* body : {"a", "b"}) commit(body);
+  EXPECT_EQ(ready("failed"), 2U);
+  const auto anchor = broker_->queues().queue(uid("failed"));
+  EXPECT_EQ(parcel_lines_of(*anchor)->owed_to(uid("copies")), 2U);
+  EXPECT_EQ(parcel_lines_of(*anchor)->owed_to(uid("jobs")), 0U);
+  anchor->check_invariants();
+  set_refusing("copies", false);
+  commit("c");
+  pass_seconds(2);
+  for (const char* body : {"a", "b", "c"})
+    EXPECT_EQ(call(client_, 1, amqp::BasicGet{0, "copies", true}).body, body);
+  EXPECT_EQ(anchor->stats().waiting_commits, 0U);
 }
 
 TEST_F(OwedMessagesTest, TheRemovalOfARouteWaitsForEarlierRejections) {

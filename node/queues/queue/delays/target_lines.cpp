@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
+#include "base/bound.h"
 #include "node/message/added_headers.h"
 #include "node/queues/queue/delays/stored_route.h"
 
@@ -9,7 +11,8 @@ namespace warren::broker {
 namespace {
 
 // An attempt costs nothing while a queue is unavailable, but a full queue may dead-letter it.
-constexpr Millis kShortestLinePause = 25, kOutageLinePause = 800, kLongestLinePause = 3'200;
+constexpr Millis kShortestLinePause = 25, kUnknownLinePause = 100, kLongestLinePause = 3'200;
+constexpr Bound<Millis> kOutageLinePause{"pause of a line", 800, 100};
 constexpr Millis kSlowAttempt = 250;
 // The limit bounds the memory of each copy, and the rows of a checkpoint.
 constexpr std::size_t kStoredRoutesBytesMax = std::size_t{16} << 20, kStoredRouteOverhead = 96;
@@ -59,12 +62,31 @@ void TargetLines::count_stored(Message& message, std::string_view stored_route) 
   stored_bytes_ += message.stored_bytes;
 }
 
+void TargetLines::count_owed(const Stop& stop, bool adds) {
+  if (stop.has_accepted) return;
+  std::uint64_t& owed = owed_[stop.queue_uid];
+  WARREN_ASSERT(adds || owed >= stop.messages);
+  owed = adds ? owed + stop.messages : owed - stop.messages;
+  if (owed == 0) owed_.erase(stop.queue_uid);
+}
+
+void TargetLines::replace_route(Message& message, std::vector<Stop> route) {
+  for (const Stop& stop : route) count_owed(stop, true);
+  for (const Stop& stop : message.route) count_owed(stop, false);
+  message.route = std::move(route);
+}
+
+std::uint64_t TargetLines::owed_to(std::uint64_t queue_uid) const {
+  const auto found = owed_.find(queue_uid);
+  return found == owed_.end() ? 0 : found->second;
+}
+
 void TargetLines::add(Position p, Millis due_ms, std::string_view stored_route) {
   Message& message = messages_[p];
   message.due_ms = due_ms;
   auto stored = StoredRoute::decode(stored_route);
   if (!stored) return;
-  message.route = std::move(stored->stops);
+  replace_route(message, std::move(stored->stops));
   message.has_arrived = stored->has_arrived;
   message.is_inherited = true;
   count_stored(message, stored_route);
@@ -98,8 +120,10 @@ Position TargetLines::take_slow() {
 void TargetLines::end_attempt(Position p) {
   Message& message = messages_.at(p);
   message.is_under_way = message.takes_new_targets = false;
-  std::erase_if(message.route, [&](const Stop& stop) { return !awaits(message, stop); });
-  message.route.shrink_to_fit();
+  std::vector<Stop> awaited = message.route;
+  std::erase_if(awaited, [&](const Stop& stop) { return !awaits(message, stop); });
+  awaited.shrink_to_fit();
+  replace_route(message, std::move(awaited));
   for (const Target target : message.lines) agenda_.emplace(lines_.at(target).paused_until, target);
   unwatch(p, message);
 }
@@ -142,6 +166,28 @@ std::optional<Millis> TargetLines::next_time() const {
   return agenda_.empty() ? std::nullopt : std::optional(agenda_.begin()->first);
 }
 
+bool TargetLines::awaits_unavailable(Position p) const {
+  return std::ranges::any_of(messages_.at(p).lines,
+                             [this](Target target) { return lines_.at(target).is_unavailable; });
+}
+
+bool TargetLines::lacks(Position p, Target target) const {
+  const Message& message = messages_.at(p);
+  return message.takes_new_targets || is_in(message, target);
+}
+
+std::optional<Millis> TargetLines::unknown_since(Target target, Millis now) const {
+  const auto found = lines_.find(target);
+  return found == lines_.end() ? now : found->second.unknown_since;
+}
+
+void TargetLines::note_available(Target target) {
+  const auto found = lines_.find(target);
+  if (found == lines_.end() || !std::exchange(found->second.is_unavailable, false)) return;
+  agenda_.erase({std::exchange(found->second.paused_until, 0), target});
+  agenda_.emplace(0, target);
+}
+
 void TargetLines::set_route(Position p, std::vector<Stop> route, bool may_start_over) {
   Message& message = messages_.at(p);
   may_start_over = may_start_over && !message.has_arrived;
@@ -149,7 +195,7 @@ void TargetLines::set_route(Position p, std::vector<Stop> route, bool may_start_
     const auto is_new = [&](const Stop& stop) { return !has_stop_at(message.route, stop.target); };
     if (!may_start_over || !std::ranges::all_of(route, is_new)) std::erase_if(route, is_new);
   }
-  message.route = std::move(route);
+  replace_route(message, std::move(route));
   std::ranges::sort(message.route, {}, &Stop::target);
   for (std::size_t i = message.lines.size(); i-- > 0;) {
     const Target line = message.lines[i];
@@ -179,7 +225,10 @@ void TargetLines::on_answer(Position p, Target target, Answer answer, Millis now
   if (answer == Answer::accepted) {
     message.has_arrived = true;
     auto stop = std::ranges::lower_bound(message.route, target, {}, &Stop::target);
-    for (; stop != message.route.end() && stop->target == target; ++stop) stop->has_accepted = true;
+    for (; stop != message.route.end() && stop->target == target; ++stop) {
+      count_owed(*stop, false);
+      stop->has_accepted = true;
+    }
     watch(p, message, now);
   }
   if (answer == Answer::too_large) leave(p, target);
@@ -189,16 +238,24 @@ void TargetLines::on_answer(Position p, Target target, Answer answer, Millis now
     Line& line = lines_.at(target);
     ++line.window;
     line.pause = 0;
+    line.unknown_since.reset();
+    line.is_unavailable = false;
     return leave(p, target);
   }
   const bool is_new = !lines_.contains(target);
   Line& line = enter(p, target);
   line.window = 1;
+  line.is_unavailable = answer == Answer::unavailable;
+  if (is_new) line.unknown_since = now;
+  if (answer != Answer::unknown) line.unknown_since.reset();
   if (now >= line.paused_until) {
     agenda_.erase({line.paused_until, target});
-    line.pause = is_new || answer == Answer::unavailable
-                     ? kOutageLinePause
-                     : std::clamp(2 * line.pause, kShortestLinePause, kLongestLinePause);
+    if (answer == Answer::unknown)
+      line.pause = kUnknownLinePause;
+    else if (is_new || answer == Answer::unavailable)
+      line.pause = kOutageLinePause;
+    else
+      line.pause = std::clamp(2 * line.pause, kShortestLinePause, kLongestLinePause);
     // Rounding lets the lines of one message share an attempt.
     line.paused_until = (now + line.pause) / kShortestLinePause * kShortestLinePause;
   }
@@ -216,6 +273,28 @@ std::size_t TargetLines::memory_bytes() const {
   return messages_.size() * (kTreeNode + sizeof(Message)) +
          lines_.size() * (2 * kTreeNode + sizeof(Line)) +
          places_ * (kTreeNode + sizeof(DueIndex::Entry) + sizeof(Stop)) + stored_bytes_;
+}
+
+/// A line that awaits no answer must be on the agenda, or its messages would wait forever.
+void TargetLines::check_invariants() const {
+  std::size_t places = 0;
+  std::map<std::uint64_t, std::uint64_t> owed;
+  for (const auto& [p, message] : messages_) {
+    places += message.lines.size();
+    for (const Target target : message.lines) {
+      const Line& line = lines_.at(target);
+      WARREN_ASSERT(line.sent.contains(p) != line.waiting.contains({message.due_ms, p}));
+    }
+    for (const Stop& stop : message.route)
+      if (!stop.has_accepted) owed[stop.queue_uid] += stop.messages;
+  }
+  WARREN_ASSERT(places == places_ && owed == owed_);
+  for (const auto& [target, line] : lines_) {
+    places -= line.sent.size() + line.waiting.size();
+    WARREN_ASSERT(!line.sent.empty() || agenda_.contains({line.paused_until, target}) ||
+                  messages_.at(line.waiting.begin()->position).is_under_way);
+  }
+  WARREN_ASSERT(places == 0);
 }
 
 }  // namespace warren::broker

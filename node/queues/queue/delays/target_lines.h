@@ -1,6 +1,7 @@
 #pragma once
-// Keeps the order of an exchange's due messages for each queue that has refused one of them. Pure.
-// Owned by a DelaySchedule. All times are steady times, except for the due times.
+// Keeps the order of a source's due messages, or of its parcels, for each queue that has refused
+// one of them. Pure. Owned by a DelaySchedule or a CommitOutbox. All times are steady times, except
+// for the due times, which only give the order.
 
 #include <cstddef>
 #include <cstdint>
@@ -29,15 +30,22 @@ class TargetLines {
     Target target;
     std::uint64_t queue_uid;  ///< a queue that is declared again is the same target
     bool has_accepted{false};
+    std::uint32_t messages{1};  ///< a parcel may have several for the target
   };
   enum class Verdict : std::uint8_t {
     send,
     wait,
     skip,  ///< the target was bound after the message became due
   };
-  enum class Answer : std::uint8_t { accepted, refused, unavailable, too_large };
+  enum class Answer : std::uint8_t {
+    accepted,
+    refused,
+    unavailable,
+    too_large,
+    unknown,  ///< this node has no such queue, but may not have applied its declaration yet
+  };
 
-  // ---- for the schedule
+  // ---- for the owner
   /// `stored_route` is what route_to_store() returned to a former leader, or empty.
   void add(Position p, Millis due_ms, std::string_view stored_route);
   void begin_attempt(Position p) { messages_.at(p).is_under_way = true; }
@@ -55,12 +63,23 @@ class TargetLines {
   std::vector<Position> next(Millis now, std::size_t most);
   /// The earliest time at which next() may return a message.
   std::optional<Millis> next_time() const;
+  /// Whether the message waits in the line of a target that is unavailable.
+  bool awaits_unavailable(Position p) const;
+  /// The number of routed messages that the queue has not accepted yet.
+  std::uint64_t owed_to(std::uint64_t queue_uid) const;
   std::size_t memory_bytes() const;
+  void check_invariants() const;
   void dispose(Remains& remains);
 
   // ---- for the host, during an attempt
   /// The queues that the last attempt has left without the message.
   std::span<const Stop> awaited_by(Position p) const { return messages_.at(p).route; }
+  /// Whether the target may still need the message.
+  bool lacks(Position p, Target target) const;
+  /// The time since which the target has been unknown. Nothing if this node has ever known it.
+  std::optional<Millis> unknown_since(Target target, Millis now) const;
+  /// Ends the pause of a target that was unavailable.
+  void note_available(Target target);
   /// Names the queues that lack the message. It leaves the lines of all others. If it is then in no
   /// line and `may_start_over` is set, the attempt counts as its first.
   void set_route(Position p, std::vector<Stop> route, bool may_start_over);
@@ -85,6 +104,8 @@ class TargetLines {
     std::set<Position> sent;
     std::size_t window{1};
     Millis paused_until{0}, pause{0};
+    std::optional<Millis> unknown_since;
+    bool is_unavailable{false};
   };
 
   static bool is_in(const Message& message, Target target);
@@ -93,11 +114,14 @@ class TargetLines {
   static bool awaits(const Message& message, const Stop& stop);
   void watch(Position p, Message& message, Millis now);
   void unwatch(Position p, Message& message);
+  void count_owed(const Stop& stop, bool adds);
+  void replace_route(Message& message, std::vector<Stop> route);
   void count_stored(Message& message, std::string_view stored_route);
 
   std::map<Position, Message> messages_;
   std::map<Target, Line> lines_;
-  std::set<std::pair<Millis, Target>> agenda_;  ///< by `paused_until`; lines that await no answer
+  std::map<std::uint64_t, std::uint64_t> owed_;  ///< see owed_to(); no entry is 0
+  std::set<std::pair<Millis, Target>> agenda_;   ///< by `paused_until`; lines that await no answer
   std::set<std::pair<Millis, Position>> watched_;  ///< attempts whose route may have changed
   std::size_t places_{0};                          ///< of all messages in all lines
   std::size_t stored_bytes_{0};  ///< the most memory that the stored routes take in a ledger

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bound.h"
 #include "node/queues/queue/once/transfer_numbers.h"
 #include "node/queues/queue/unready/unready_messages.h"
 
@@ -11,11 +12,17 @@ namespace {
 
 /// The node of a staged commit has failed if no piece comes for this long.
 constexpr Millis kStagedPatienceMs = 15'000;
+/// A client waits this long for a target that refuses its part without being unavailable.
+constexpr Bound<Millis> kRefusalPatienceMs{"patience with a refusal", 10'000, 2'000};
+/// A proposed deletion is applied within this time, or the node's metadata is known to be outdated.
+constexpr Millis kDeletionSpreadMs = 5'000;
+constexpr Bound<std::uint64_t> kWaitingCommitsMax{"waiting commits", 8'192, 256};
+constexpr Bound<std::uint64_t> kDecidedCommitsMax{"decided commits", 65'536, 1'024};
 
 }  // namespace
 
 CommitOutbox::Open& CommitOutbox::open() {
-  if (!open_) open_ = std::make_unique<Open>(state_);
+  if (!open_) open_ = std::make_unique<Open>();
   return *open_;
 }
 
@@ -28,7 +35,6 @@ bool CommitOutbox::expects(std::uint64_t commit, std::uint32_t piece) const {
 }
 
 bool CommitOutbox::is_full() const {
-  constexpr std::uint64_t kWaitingCommitsMax = 8'192, kDecidedCommitsMax = 65'536;
   return open_ && (waiting_commits() >= kWaitingCommitsMax || open_->decided >= kDecidedCommitsMax);
 }
 
@@ -40,19 +46,21 @@ void CommitOutbox::add(Position p, Parcel parcel, bool decides, LogIndex index) 
   Commit& commit = all.commits[id];
   commit.parcels.push_back(p);
   state_.wants_pump = true;
-  if (!decides) return void(all.staged[id] = state_.host.steady_ms() + kStagedPatienceMs);
-  all.staged.erase(id);
+  if (!decides) return void(all.deadlines[id] = state_.host.steady_ms() + kStagedPatienceMs);
+  all.deadlines.erase(id);
   commit.stage = Stage::decided;
   ++all.decided;
-  std::vector<ParcelCourier::Parcel> parcels;
-  parcels.reserve(commit.parcels.size());
-  for (const Position each : commit.parcels)
-    parcels.push_back({each, all.parcels.at(each).transfer});
-  all.courier.add(std::move(parcels), index);
+  commit.decided_at = index;
+  for (const Position each : commit.parcels) all.lines.add(each, static_cast<Millis>(p), {});
+  all.due.insert(all.due.end(), p);
 }
 
 void CommitOutbox::drop(std::uint64_t commit) {
-  if (open_ && open_->staged.erase(commit) != 0) end(commit, Stage::dropped);
+  if (!open_ || !open_->deadlines.contains(commit) ||
+      open_->commits.at(commit).stage != Stage::staged)
+    return;
+  open_->deadlines.erase(commit);
+  end(commit, Stage::dropped);
 }
 
 bool CommitOutbox::await(std::uint64_t commit, PublishBatch& batch) {
@@ -63,7 +71,14 @@ bool CommitOutbox::await(std::uint64_t commit, PublishBatch& batch) {
     return false;
   batch.expect();
   found->second.waiting.emplace_back(&batch);
+  limit_wait(commit, found->second);
   return true;
+}
+
+void CommitOutbox::limit_wait(std::uint64_t id, const Commit& commit) {
+  if (commit.stage != Stage::decided || !commit.refused_at || commit.waiting.empty()) return;
+  open_->deadlines[id] = *commit.refused_at + kRefusalPatienceMs;
+  state_.wants_pump = true;
 }
 
 // ---- a take-over --------------------------------------------------------------------------------
@@ -95,21 +110,100 @@ void CommitOutbox::end_take_over() {
   });
 }
 
+// ---- parcels leave ------------------------------------------------------------------------------
+
+void CommitOutbox::expect_deletion() {
+  open().deleted_by = state_.host.steady_ms() + kDeletionSpreadMs;
+}
+
+bool CommitOutbox::expects_deletion() const {
+  return open_->deleted_by != 0 && !state_.settings->is_remainder &&
+         (state_.host.steady_ms() < open_->deleted_by ||
+          !state_.host.cluster().freshness().is_current);
+}
+
+/// One parcel leaves in each pump, even if the deliveries have used up its time.
+void CommitOutbox::flush_open() {
+  if (!expects_deletion()) {
+    open_->deleted_by = 0;
+    while (send_next() && state_.has_time()) continue;
+  }
+  for (const PublishBatchRef& batch : std::exchange(open_->answers, {})) batch->answered();
+}
+
+/// The lines go first, so that they end. Later commits wait behind one that is being read, so that
+/// a target gets them in their order.
+bool CommitOutbox::send_next() {
+  Open& all = *open_;
+  if (const auto again = all.lines.next(state_.host.steady_ms(), 1); !again.empty())
+    return send(again.front(), false);
+  if (all.due.empty()) return false;
+  const Position last = *all.due.begin();
+  const Commit& commit = commit_of(last);
+  if (!send(commit.parcels[commit.attempted], true)) return false;
+  all.due.erase(last);
+  return true;
+}
+
+bool CommitOutbox::send(Position p, bool is_first_attempt) {
+  Commit& commit = commit_of(p);
+  Ledger& ledger = state_.ledger;
+  if (ledger.failed() || commit.decided_at > ledger.durable() || !ledger.may_leave()) {
+    state_.waits = true;
+    return false;
+  }
+  const Run* const run = ledger.open(open_->cursor, p);
+  ledger.pager().set_spared(run == nullptr);
+  state_.waits |= run == nullptr;
+  if (run == nullptr) return false;
+  const BlockRef block = run->block;
+  const TransferTicket ticket{open_->parcels.at(p).transfer, &state_.transfer_numbers()};
+  Delivery parcel{0, p, MessageView(block->data() + run->base + open_->cursor.offset), &block};
+  parcel.ticket = &ticket;
+  const bool is_prompt = is_first_attempt && commit.decided_at != 0;
+  if (state_.host.send_parcel(state_.queue, parcel, {open_->lines, commit.returned, is_prompt}))
+    return true;
+  state_.wants_pump = state_.had_its_turn = true;
+  return false;
+}
+
+bool CommitOutbox::on_answer(Position p, bool has_arrived) {
+  if (!open_ || !open_->parcels.contains(p)) return false;
+  Open& all = *open_;
+  const std::uint64_t id = all.parcels.at(p).commit;
+  Commit& commit = all.commits.at(id);
+  WARREN_ASSERT(commit.stage == Stage::decided);
+  state_.wants_pump = true;
+  const std::size_t count = commit.parcels.size();
+  if (commit.attempted < count && commit.parcels[commit.attempted] == p &&
+      ++commit.attempted < count)
+    all.due.insert(commit.parcels.back());
+  if (has_arrived) {
+    all.lines.remove(p);
+    if (++commit.arrived < count) return true;
+    if (commit.refused_at) --all.refused;
+    all.deadlines.erase(id);
+    end(id, Stage::arrived);
+    return true;
+  }
+  all.lines.end_attempt(p);
+  if (!commit.refused_at) {
+    commit.refused_at = state_.host.steady_ms();
+    ++all.refused;
+  }
+  all.lines.awaits_unavailable(p) ? answer(commit, false) : limit_wait(id, commit);
+  return true;
+}
+
 // ---- commits end --------------------------------------------------------------------------------
 
 void CommitOutbox::pump() {
   if (!open_) return;
-  Open& all = *open_;
-  auto [arrived, delayed] = all.courier.pump();
-  for (const Position last : delayed) answer(all.commits.at(all.parcels.at(last).commit), false);
-  for (auto& [last, returned] : arrived) {
-    const std::uint64_t id = all.parcels.at(last).commit;
-    if (!returned.empty()) return_deliveries(all.commits.at(id), std::move(returned));
-    end(id, Stage::arrived);
-  }
-  std::erase_if(all.staged, [this](const auto& entry) {
-    if (entry.second <= state_.now_steady) end(entry.first, Stage::dropped);
-    return entry.second <= state_.now_steady;
+  std::erase_if(open_->deadlines, [this](const auto& entry) {
+    if (entry.second > state_.now_steady) return false;
+    Commit& commit = open_->commits.at(entry.first);
+    commit.stage == Stage::staged ? end(entry.first, Stage::dropped) : answer(commit, false);
+    return true;
   });
   remove_ended();
 }
@@ -121,7 +215,8 @@ void CommitOutbox::end(std::uint64_t id, Stage stage) {
 }
 
 /// The deliveries lose their marks before any parcel is removed, so no later leader settles them.
-void CommitOutbox::return_deliveries(Commit& commit, std::vector<Position> origins) {
+void CommitOutbox::return_deliveries(Commit& commit) {
+  std::vector<Position> origins = std::exchange(commit.returned, {});
   std::ranges::sort(origins);
   std::vector<Position> returned;
   for (const Position parcel : commit.parcels)
@@ -149,6 +244,7 @@ void CommitOutbox::remove_ended() {
        is_first = false) {
     const auto commit = all.commits.find(all.ending.front());
     const bool has_arrived = commit->second.stage == Stage::arrived;
+    if (!commit->second.returned.empty()) return_deliveries(commit->second);
     const auto parcel = all.parcels.extract(commit->second.parcels[commit->second.removed++]);
     settle(parcel.mapped(), has_arrived);
     all.bytes -= parcel.mapped().bytes;
@@ -183,24 +279,24 @@ void CommitOutbox::settle(const Parcel& parcel, bool takes_effect) {
   unready.holders().drop_if_idle(kCommitHolder);
 }
 
-void CommitOutbox::flush_open() {
-  open_->courier.flush(false);
-  for (const PublishBatchRef& batch : std::exchange(open_->answers, {})) batch->answered();
-}
-
+/// A line that is due already waits for a body, for the lease or for a turn, and needs no timer.
 Millis CommitOutbox::next_due() const {
+  constexpr Millis kDeletionReviewMs = 100;
   if (!open_) return kNeverDue;
-  Millis due = open_->courier.next_due();
-  for (const auto& [id, until] : open_->staged) due = std::min(due, until);
+  const Millis now = state_.host.steady_ms();
+  Millis due = open_->lines.next_time().value_or(kNeverDue);
+  if (due <= now && (state_.waits || state_.had_its_turn)) due = kNeverDue;
+  if (open_->deleted_by != 0 && open_->decided != 0)
+    due = std::max(open_->deleted_by, now + kDeletionReviewMs);
+  if (state_.ledger.failed()) return kNeverDue;
+  for (const auto& [id, until] : open_->deadlines) due = std::min(due, until);
   return due;
 }
 
-/// The other targets of a deleted queue's commit still get their part if one of them has.
 void CommitOutbox::close(QueueError why) {
   const std::unique_ptr<Open> all = std::move(open_);
   if (!all) return;
   const bool has_next_leader = why == QueueError::home_down;
-  has_next_leader ? all->courier.withdraw() : all->courier.flush(true);
   for (const auto& [id, commit] : all->commits)
     for (const PublishBatchRef& batch : commit.waiting) {
       batch->lost |= has_next_leader;
@@ -217,24 +313,42 @@ std::uint64_t CommitOutbox::decided_below(Position end, bool with_refused) const
   return static_cast<std::uint64_t>(std::ranges::count_if(open_->commits, [&](const auto& entry) {
     const Position last = entry.second.parcels.back();
     return entry.second.stage == Stage::decided && last < end &&
-           (with_refused || !open_->courier.was_refused(last));
+           (with_refused || !entry.second.refused_at);
   }));
 }
 
 std::size_t CommitOutbox::memory_bytes() const {
-  constexpr std::size_t kParcelBytes = 640;  // with its commit and its lanes
-  return open_ ? sizeof(Open) + count() * kParcelBytes : 0;
+  constexpr std::size_t kParcelBytes = 448;  // with its commit
+  return open_ ? sizeof(Open) + count() * kParcelBytes + open_->lines.memory_bytes() : 0;
 }
 
 void CommitOutbox::shrink() {
-  if (open_ && open_->commits.empty() && open_->answers.empty() &&
-      !open_->courier.expects_deletion())
+  if (open_ && open_->commits.empty() && open_->answers.empty() && !expects_deletion())
     open_.reset();
 }
 
 /// The rest stays for close().
 void CommitOutbox::dispose(Remains& remains) {
-  if (open_) remains.take(open_->parcels);
+  if (!open_) return;
+  remains.take(open_->parcels);
+  open_->lines.dispose(remains);
+}
+
+void CommitOutbox::check_invariants() const {
+  if (!open_) return;
+  open_->lines.check_invariants();
+  std::uint64_t parcels = 0, decided = 0, refused = 0;
+  for (const auto& [id, commit] : open_->commits) {
+    const std::size_t size = commit.parcels.size();
+    WARREN_ASSERT(commit.arrived <= commit.attempted && commit.attempted <= size);
+    WARREN_ASSERT((commit.stage == Stage::arrived) == (commit.arrived == size));
+    WARREN_ASSERT(commit.stage != Stage::staged ||
+                  (commit.attempted == 0 && open_->deadlines.contains(id)));
+    parcels += size - commit.removed;
+    decided += commit.stage == Stage::decided || commit.stage == Stage::arrived ? 1 : 0;
+    refused += commit.stage == Stage::decided && commit.refused_at ? 1 : 0;
+  }
+  WARREN_ASSERT(parcels == count() && decided == open_->decided && refused == open_->refused);
 }
 
 }  // namespace warren::broker

@@ -7,15 +7,27 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <vector>
 
-#include "node/queues/queue/once/parcel_courier.h"
+#include "node/queues/queue/delays/target_lines.h"
+#include "node/queues/queue/queue_state.h"
 #include "node/queues/queue/unready/message_state.h"
 
 namespace warren::broker {
 
 /// Holds the deliveries that unfinished commits settle. No session has this holder.
 inline constexpr HolderId kCommitHolder = ~HolderId{0} - 2;
+
+/// Accompanies a parcel that its queue gives to the host.
+struct ParcelAttempt {
+  TargetLines& lines;
+  /// The host adds the origins of the messages whose target is deleted.
+  std::vector<Position>& returned;
+  /// The parcel has waited neither for a target nor for a leader.
+  bool is_prompt;
+};
 
 /// A commit is *staged* until its last parcel is logged, and *decided* from then on.
 /// Invariant: the settled deliveries of a parcel stay with kCommitHolder for as long as it exists.
@@ -49,18 +61,24 @@ class CommitOutbox {
   void inherit_parcel(Position p, const codec::Returns& mark);
   void end_take_over();
 
+  /// Ends the commits that have arrived, and the waits whose time is up.
   void pump();
-  /// See ParcelCourier::flush.
+  /// Sends parcels, and gives the answers. A target may be this queue itself, so the queue must be
+  /// in no other call.
   void flush() {
     if (open_) [[unlikely]]
       flush_open();
   }
+  /// An attempt has ended. Returns false unless the message is a parcel.
+  bool on_answer(Position p, bool has_arrived);
+  TargetLines* lines() { return open_ ? &open_->lines : nullptr; }
   /// A steady time, or kNeverDue.
   Millis next_due() const;
   /// The queue is deleted, or has another leader. Answers the waiting batches.
   void close(QueueError why);
-  /// See ParcelCourier::expect_deletion.
-  void expect_deletion() { open().courier.expect_deletion(); }
+  /// The queue is about to be deleted without a remainder. New commits are not sent for some time,
+  /// so that each of them ends with the queue as a whole. Requires: no commit is decided.
+  void expect_deletion();
 
   std::uint64_t decided_count() const { return open_ ? open_->decided : 0; }
   /// The number of decided commits whose last parcels are below `end`. Those that a target has
@@ -68,7 +86,11 @@ class CommitOutbox {
   std::uint64_t decided_below(Position end, bool with_refused) const;
   std::uint64_t count() const { return open_ ? open_->parcels.size() : 0; }
   std::uint64_t bytes() const { return open_ ? open_->bytes : 0; }
-  std::uint64_t waiting_commits() const { return open_ ? open_->courier.waiting() : 0; }
+  /// The messages of decided commits that were routed to the target, and have not arrived.
+  std::uint64_t owed_to(metadata::QueueUid target) const {
+    return open_ ? open_->lines.owed_to(target) : 0;
+  }
+  std::uint64_t waiting_commits() const { return open_ ? open_->refused : 0; }
   template <class F>
   void each_in(Range range, const F& f) const {
     if (!open_) return;
@@ -80,32 +102,45 @@ class CommitOutbox {
   std::size_t memory_bytes() const;
   void shrink();
   void dispose(Remains& remains);
+  void check_invariants() const;
 
  private:
   enum class Stage : std::uint8_t { staged, decided, arrived, dropped };
   struct Commit {
     Stage stage{Stage::staged};
     std::vector<Position> parcels{};
-    std::size_t removed{0};  ///< of them
+    /// Of them. A parcel's first attempt follows that of its predecessor, which keeps their order.
+    std::size_t attempted{0}, arrived{0}, removed{0};
+    LogIndex decided_at{0};              ///< 0 = a former leader has decided it
+    std::optional<Millis> refused_at{};  ///< steady
+    std::vector<Position> returned{};    ///< see ParcelAttempt
     std::vector<PublishBatchRef> waiting{};
     bool has_returned{false};  ///< some deliveries, because the target of their messages is deleted
   };
   struct Open {
-    explicit Open(QueueState& state) : courier(state) {}
-    ParcelCourier courier;
     std::map<Position, Parcel> parcels;
     std::map<std::uint64_t, Commit> commits;
-    std::map<std::uint64_t, Millis> staged;  ///< the steady time at which each is given up
-    std::deque<std::uint64_t> ending;        ///< commits that have arrived or were dropped
-    std::vector<PublishBatchRef> answers;    ///< flush() gives them
+    TargetLines lines;       ///< has the decided parcels that have not arrived
+    std::set<Position> due;  ///< the last parcels of the commits that can begin a first attempt
+    /// The steady times at which a staged commit is given up, or a refused one answers its client.
+    std::map<std::uint64_t, Millis> deadlines;
+    std::deque<std::uint64_t> ending;      ///< commits that have arrived or were dropped
+    std::vector<PublishBatchRef> answers;  ///< flush() gives them
     std::uint64_t bytes{0};
-    std::uint64_t decided{0};
+    std::uint64_t decided{0}, refused{0};
+    Millis deleted_by{0};  ///< steady; 0 = no deletion is expected
+    Cursor cursor;
   };
 
   Open& open();
+  Commit& commit_of(Position p) const { return open_->commits.at(open_->parcels.at(p).commit); }
   void flush_open();
+  bool expects_deletion() const;
+  bool send_next();
+  bool send(Position p, bool is_first_attempt);
+  void limit_wait(std::uint64_t id, const Commit& commit);
   void end(std::uint64_t id, Stage stage);
-  void return_deliveries(Commit& commit, std::vector<Position> origins);
+  void return_deliveries(Commit& commit);
   void answer(Commit& commit, bool has_arrived);
   void remove_ended();
   void settle(const Parcel& parcel, bool takes_effect);

@@ -84,7 +84,8 @@ BlockRef pack_parcel(std::span<const RoutedMessage> messages, PublisherTraits tr
 
 std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms,
                                       const BlockRef& block,
-                                      const std::function<bool(metadata::QueueUid)>& may_share) {
+                                      const std::function<bool(metadata::QueueUid)>& may_share,
+                                      const std::function<void(OpenParcel&)>& choose) {
   ByteReader in(parcel.body());
   OpenParcel open;
   const std::uint8_t version = in.u8();
@@ -93,7 +94,8 @@ std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms,
   while (version == kParcelVersionWithOrigins && in.ok() && open.origins.size() < open.count)
     open.origins.push_back(take_varint(in));
   if (!in.ok()) return std::nullopt;
-  if (open.count == 0) return open;
+  if (choose) choose(open);
+  if (open.parts.empty()) return open;
   const std::string_view bytes = in.bytes(in.remaining());
   if (open.count == 1 && block->data() == parcel.raw() && is_worth_sharing(parcel, bytes) &&
       std::ranges::all_of(open.parts, [&](const auto& part) { return may_share(part.first); })) {

@@ -30,16 +30,18 @@ BlockRef pack_parcel(std::span<const RoutedMessage> messages, PublisherTraits tr
                      Millis wall_ms);
 
 struct OpenParcel {
-  BlockRef block;          ///< has the messages, which arrive now; null if there are none
+  BlockRef block;          ///< has the messages, which arrive now; null if there are no parts
   std::uint32_t count{0};  ///< of the block's records, which may include the parcel itself
   PublisherTraits traits;
   std::map<metadata::QueueUid, std::vector<RecordRef>> parts;  ///< by target
   std::vector<std::uint64_t> origins;  ///< by record number; empty if no message has one
 };
-/// Returns nothing if the parcel is malformed. A single large message is not copied if the parcel
+/// Returns nothing if the parcel is malformed. `choose` may remove parts before any message is
+/// copied. A single large message is not copied if the parcel
 /// begins `block`, and all targets `may_share` that. It then arrives when it was packed.
 std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms,
                                       const BlockRef& block,
-                                      const std::function<bool(metadata::QueueUid)>& may_share);
+                                      const std::function<bool(metadata::QueueUid)>& may_share,
+                                      const std::function<void(OpenParcel&)>& choose = {});
 
 }  // namespace warren::broker

@@ -24,6 +24,10 @@ class TransferNumbers {
   /// A former leader has logged these messages with their numbers.
   void inherit(const codec::ReturnedRun& run);
   bool is_committed(Position p, TransferId id) const;
+  bool is_open(TransferId id) const {
+    const auto found = open_.find(id.tenure);
+    return found != open_.end() && found->second.contains(id.number);
+  }
   /// Call when the message is removed.
   void finish(TransferId id) { unlogged_[id.tenure].insert(id.number, id.number + 1); }
   /// Call after the ledger has appended the removals of a turn.
