@@ -90,7 +90,8 @@ LogIndex CommitIntake::log(PublishBatch& batch, const RecordRef& record,
     queue_.settle(settlement.holder, {}, Settle::ack);
   queue_.settle(piece.heir, {}, Settle::ack);
   CommitOutbox& outbox = state_.unready.outbox();
-  outbox.add(p, std::move(parcel), piece.decides, index);
+  outbox.add(p, std::move(parcel), piece.decides, index,
+             record.offset == 0 ? batch.block : nullptr);
   if (piece.decides) outbox.await(piece.commit, batch);
   return index;
 }

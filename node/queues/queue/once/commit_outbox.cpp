@@ -38,7 +38,7 @@ bool CommitOutbox::is_full() const {
   return open_ && (waiting_commits() >= kWaitingCommitsMax || open_->decided >= kDecidedCommitsMax);
 }
 
-void CommitOutbox::add(Position p, Parcel parcel, bool decides, LogIndex index) {
+void CommitOutbox::add(Position p, Parcel parcel, bool decides, LogIndex index, BlockRef block) {
   Open& all = open();
   const std::uint64_t id = parcel.commit;
   all.bytes += parcel.bytes;
@@ -51,6 +51,7 @@ void CommitOutbox::add(Position p, Parcel parcel, bool decides, LogIndex index) 
   commit.stage = Stage::decided;
   ++all.decided;
   commit.decided_at = index;
+  commit.decision = std::move(block);
   for (const Position each : commit.parcels) all.lines.add(each, static_cast<Millis>(p), {});
   all.due.insert(all.due.end(), p);
 }
@@ -152,13 +153,18 @@ bool CommitOutbox::send(Position p, bool is_first_attempt) {
     state_.waits = true;
     return false;
   }
-  const Run* const run = ledger.open(open_->cursor, p);
-  ledger.pager().set_spared(run == nullptr);
-  state_.waits |= run == nullptr;
-  if (run == nullptr) return false;
-  const BlockRef block = run->block;
+  BlockRef block = p == commit.parcels.back() ? std::move(commit.decision) : nullptr;
+  std::size_t offset = 0;
+  if (!block) {
+    const Run* const run = ledger.open(open_->cursor, p);
+    ledger.pager().set_spared(run == nullptr);
+    state_.waits |= run == nullptr;
+    if (run == nullptr) return false;
+    block = run->block;
+    offset = run->base + open_->cursor.offset;
+  }
   const TransferTicket ticket{open_->parcels.at(p).transfer, &state_.transfer_numbers()};
-  Delivery parcel{0, p, MessageView(block->data() + run->base + open_->cursor.offset), &block};
+  Delivery parcel{0, p, MessageView(block->data() + offset), &block};
   parcel.ticket = &ticket;
   const bool is_prompt = is_first_attempt && commit.decided_at != 0;
   if (state_.host.send_parcel(state_.queue, parcel, {open_->lines, commit.returned, is_prompt}))
@@ -231,6 +237,7 @@ void CommitOutbox::return_deliveries(Commit& commit) {
 }
 
 void CommitOutbox::answer(Commit& commit, bool has_arrived) {
+  commit.decision.reset();
   for (PublishBatchRef& batch : std::exchange(commit.waiting, {})) {
     if (!has_arrived) batch->reject(0, state_.queue.def().uid, RefusalReason::outage);
     open_->answers.push_back(std::move(batch));

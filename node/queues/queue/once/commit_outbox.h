@@ -49,8 +49,8 @@ class CommitOutbox {
   bool expects(std::uint64_t commit, std::uint32_t piece) const;
   /// Whether so many commits wait for unavailable targets that no further one is taken.
   bool is_full() const;
-  /// The parcel has been appended as the record `index`.
-  void add(Position p, Parcel parcel, bool decides, LogIndex index);
+  /// The parcel has been appended as the record `index`. It begins `block`, unless that is null.
+  void add(Position p, Parcel parcel, bool decides, LogIndex index, BlockRef block = {});
   /// Gives a staged commit up. Its deliveries return to the queue.
   void drop(std::uint64_t commit);
   /// Makes the batch wait until the targets have the commit. Returns false unless it is decided.
@@ -114,6 +114,9 @@ class CommitOutbox {
     LogIndex decided_at{0};              ///< 0 = a former leader has decided it
     std::optional<Millis> refused_at{};  ///< steady
     std::vector<Position> returned{};    ///< see ParcelAttempt
+    /// Has the last parcel until its first attempt. The client's batch keeps that block anyway, and
+    /// a large one would be read from disc again.
+    BlockRef decision{};
     std::vector<PublishBatchRef> waiting{};
     bool has_returned{false};  ///< some deliveries, because the target of their messages is deleted
   };

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/memory/free_pages.h"
 #include "base/varint.h"
 
 namespace warren::broker {
@@ -46,6 +47,15 @@ void take_routes(ByteReader& in, OpenParcel& parcel) {
   }
 }
 
+void move_record(const Block& block, char* to) {
+  constexpr std::size_t kSliceBytes = 1 << 20;
+  for (std::size_t at = 0; at < block.size(); at += kSliceBytes) {
+    const std::string_view slice = block.bytes().substr(at, kSliceBytes);
+    slice.copy(to + at, slice.size());
+    if (slice.size() == kSliceBytes && !block.shared()) discard_pages(slice);
+  }
+}
+
 /// The parcel has arrived by the clock of the anchor's node, and its message by that of the
 /// client's. A message that is not copied keeps its time, so the two must agree.
 bool is_worth_sharing(const MessageView& parcel, std::string_view records) {
@@ -75,7 +85,7 @@ BlockRef pack_parcel(std::span<const RoutedMessage> messages, PublisherTraits tr
   char* at = append_record(*block, header, "", "", kNoProperties);
   at += routes.copy(at, routes.size());
   for (const RoutedMessage& message : messages) {
-    message.block->bytes().copy(at, message.block->size());
+    move_record(*message.block, at);
     set_arrival(at, static_cast<std::uint64_t>(wall_ms));
     at += message.block->size();
   }

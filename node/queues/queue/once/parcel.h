@@ -25,7 +25,8 @@ struct RoutedMessage {
   std::uint64_t origin{0};
 };
 
-/// Returns a block whose only record is the parcel.
+/// Returns a block whose only record is the parcel. A message's block loses its contents unless it
+/// is shared, so that no large body is in memory twice.
 BlockRef pack_parcel(std::span<const RoutedMessage> messages, PublisherTraits traits,
                      Millis wall_ms);
 
