@@ -26,6 +26,8 @@ void DeadLetterSender::take_out(const Dying& dying) {
   ++(state_.settings->dead_letter_exchange ? account.dead_lettered
                                            : account.discarded)[dying.reason];
   state_.take_out(dying.held);
+  if (letters_ && letters_->excess.count != 0 && dying.reason == DeathReason::maxlen)
+    letters_->excess.sub(1, std::min<std::uint64_t>(letters_->excess.bytes, dying.held.body_bytes));
   if (dying.transfer) state_.transfer_numbers().finish(dying.transfer);
 }
 
@@ -129,6 +131,7 @@ void DeadLetterSender::add_unsent(const Held& held, DeathReason reason) {
   if (state_.settings->delays) return add_dying({held, reason});
   state_.wants_pump = true;
   Letters& all = letters();
+  if (reason == DeathReason::maxlen) all.excess.add(1, held.body_bytes);
   if (at_least_once()) {
     count_death(reason);
     if (all.dying.size() >= kDyingListed || (all.backlog && all.backlog->has_unsent())) {
@@ -315,45 +318,46 @@ Millis DeadLetterSender::next_retry() const {
 
 // ---- refused publishes --------------------------------------------------------------------------
 
-void DeadLetterSender::bury_refused(const MessageView& m, const BlockRef& block) {
-  // This holds with every strategy, since the queue has no place to keep the message.
-  ++state_.counters().dead_lettered[DeathReason::maxlen];
-  if (state_.ledger.may_leave())
-    state_.host.dead_letter(state_.queue, {0, 0, m, &block, false, 0}, DeathReason::maxlen);
-  else if (letters().refusals.size() < kMostUnderWay)
-    letters_->refusals.push_back({kNotLogged, block, m});
-  state_.has_unflushed_letters = true;
-}
-
-/// A refusal normally leaves no record, so a leader whose leadership is in doubt appends one.
-/// Unless it commits, there is no refusal and no dead letter, and the next leader gets the publish
-/// again.
-LogIndex DeadLetterSender::log_refusals() {
-  if (!has_unlogged_refusals()) return 0;
-  const LogIndex index = state_.ledger.hurry(/*anyway=*/true);
-  flush_refusals();
-  return index;
-}
-
-void DeadLetterSender::flush_refusals() {
-  if (!has_unlogged_refusals()) return;
-  const bool durable = state_.ledger.hurry() == 0;
-  const LogIndex index = state_.ledger.last_index();
-  auto& all = letters_->refusals.own();
-  for (auto at = all.rbegin(); at != all.rend() && at->index == kNotLogged; ++at) at->index = index;
-  if (durable) send_refusals(index);
-}
-
-void DeadLetterSender::send_refusals(LogIndex durable) {
-  if (!letters_) return;
-  auto& all = letters_->refusals;
-  while (!all.empty() && all.front().index != kNotLogged && all.front().index <= durable) {
-    const Refusal gone = std::move(all.front());
-    all.pop_front();  // dead-lettering may publish to this same queue
-    state_.host.dead_letter(state_.queue, {0, 0, gone.message, &gone.block, false, 0},
-                            DeathReason::maxlen);
+/// The next leader would get the publish again. The messages are therefore logged as dying ones,
+/// and the batch's last record notes the refusal. A due message is not, because its record would
+/// make the queue take its repetition for a duplicate.
+void DeadLetterSender::bury_refused(PublishBatch& batch, std::span<const RecordRef> records,
+                                    bool is_all) {
+  Ledger& ledger = state_.ledger;
+  const Scan scan = scan_records(*batch.block, records);
+  const auto message_of = [&batch](const RecordRef& record) {
+    return MessageView(batch.block->data() + record.offset);
+  };
+  const bool has_heirs = state_.leads && ledger.log()->has_other_members();
+  if (!has_heirs || scan.source || letters().excess.count + records.size() > kMostUnderWay) {
+    if (has_heirs && !ledger.may_leave()) return;
+    state_.counters().dead_lettered[DeathReason::maxlen] += records.size();
+    for (const RecordRef& record : records)
+      state_.host.dead_letter(state_.queue, {0, 0, message_of(record), &batch.block},
+                              DeathReason::maxlen);
     state_.has_unflushed_letters = true;
+    return;
   }
+  codec::RecordAnnex annex;
+  std::vector<Held> refused;
+  for (const RecordRef& record : records) {
+    const Position p = ledger.next() + refused.size();
+    const Held& held = refused.emplace_back(state_.held_of(message_of(record), p, 0, true));
+    annex.marks.push_back({p, codec::Returns::of_death(0, DeathReason::maxlen, held.body_bytes)});
+    annex.marks.back().returns.set_transfer(p, state_.transfer_numbers().decide());
+    if (held.persistent) state_.persistent.add(1, held.body_bytes);
+  }
+  const Origin origin = is_all ? batch.origin : Origin{};
+  if (origin.sequence != 0) ledger.repeats().producers().refused(origin);
+  letters_->refused_at = ledger.append(batch, records, scan, {}, 0, origin, {}, {}, &annex);
+  state_.history().account.received += records.size();
+  for (const Held& held : refused) add_unsent(held, DeathReason::maxlen);
+}
+
+Tally DeadLetterSender::without_excess() const {
+  if (!letters_) return {};
+  return {count() - std::min(count(), letters_->excess.count),
+          bytes() - std::min(bytes(), letters_->excess.bytes)};
 }
 
 // ---- the dying messages -------------------------------------------------------------------------
@@ -396,7 +400,7 @@ void DeadLetterSender::set_logged(Position first, std::span<const std::uint32_t>
 }
 
 void DeadLetterSender::shrink() {
-  if (letters_ && count() == 0 && letters_->refusals.empty()) letters_.reset();
+  if (letters_ && count() == 0) letters_.reset();
 }
 
 void DeadLetterSender::dispose(Remains& remains) {

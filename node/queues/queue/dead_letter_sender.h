@@ -2,7 +2,6 @@
 // Sends a queue's dead letters, and keeps each message until its dead letter is safe.
 // Owned by UnreadyMessages.
 
-#include <boost/container/deque.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -10,10 +9,10 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "base/bound.h"
-#include "base/lazy_container.h"
 #include "node/queues/queue/dead_letter_backlog.h"
 #include "node/queues/queue/due_index.h"
 #include "node/queues/queue/queue_state.h"
@@ -71,14 +70,12 @@ class DeadLetterSender {
   Millis next_retry() const;
 
   // ---- publishes that reject-publish-dlx has refused
-  /// Sends the dead letter at once, or keeps it while another member may be the leader.
-  void bury_refused(const MessageView& m, const BlockRef& block);
-  /// Appends a record that kept dead letters wait for. Returns its index; 0 = none waits for one.
-  LogIndex log_refusals();
-  /// Lets kept dead letters wait for the last record of the log.
-  void flush_refusals();
-  /// Sends the dead letters whose record the group has committed.
-  void send_refusals(LogIndex durable);
+  /// Makes dead letters of the records. `is_all` says that the batch has no admitted ones.
+  void bury_refused(PublishBatch& batch, std::span<const RecordRef> records, bool is_all);
+  /// Returns the index of the record that bury_refused() has appended since the last call, or 0.
+  LogIndex take_refusal_index() { return letters_ ? std::exchange(letters_->refused_at, 0) : 0; }
+  /// The dying messages, without those that have died because the queue was full.
+  Tally without_excess() const;
 
   // ---- the dying messages
   std::uint64_t count() const {
@@ -126,7 +123,6 @@ class DeadLetterSender {
   /// Further dying messages go into the backlog.
   static constexpr Bound<std::size_t> kDyingListed{"listed letters", 1024, 2};
   static constexpr Millis kFirstRetry = 1'000;  ///< doubled each time, up to 64 s
-  static constexpr LogIndex kNotLogged = ~LogIndex{0};
 
   struct Dying {
     Held held;
@@ -137,13 +133,6 @@ class DeadLetterSender {
     TransferId transfer{};
     std::uint64_t rank{0};  ///< the order of the deaths with the default strategy; else 0
   };
-  /// The dead letter of a publish that was refused while the leadership was in doubt. It waits,
-  /// because the next leader may accept the publish.
-  struct Refusal {
-    LogIndex index;  ///< of a record behind the refusal
-    BlockRef block;
-    MessageView message;
-  };
   struct Letters {
     std::map<Position, Dying> dying;
     std::uint64_t bytes{0};                               ///< of `dying`
@@ -152,7 +141,8 @@ class DeadLetterSender {
     std::uint64_t last_rank{0};
     std::unique_ptr<DueIndex> retry;             ///< by steady time; null: none
     std::unique_ptr<DeadLetterBacklog> backlog;  ///< null: none
-    LazyContainer<boost::container::deque<Refusal>> refusals;
+    Tally excess;  ///< of the messages that add_unsent() has taken with the reason maxlen
+    LogIndex refused_at{0};
     bool awaits_commit{false};  ///< of a decision, during a pump
     Millis paused_until{0};     ///< steady; see delays_hand_over()
   };
@@ -162,9 +152,6 @@ class DeadLetterSender {
     return *letters_;
   }
   std::size_t unsent() const { return letters_ ? letters_->unsent.size() : 0; }
-  bool has_unlogged_refusals() const {
-    return letters_ && !letters_->refusals.empty() && letters_->refusals.back().index == kNotLogged;
-  }
   bool is_paused() const;
   void count_death(DeathReason reason);
   void take_out(const Dying& dying);

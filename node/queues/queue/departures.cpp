@@ -109,8 +109,9 @@ bool Departures::over_length(std::uint64_t extra_count, std::uint64_t extra_byte
   extra_count += state_.unready.count<MessageState::retrying>();  // messages awaiting a retry count towards the length
   if (dead_letters_.at_least_once() &&
       state_.settings->overflow != Overflow::drop_head) {  // dropping would free no room
-    extra_count += dead_letters_.count();
-    extra_bytes += dead_letters_.bytes();
+    const Tally kept = dead_letters_.without_excess();
+    extra_count += kept.count;
+    extra_bytes += kept.bytes;
   }
   // The size of the withheld messages is not known, and clients may hold them.
   const bool knows_bytes =
@@ -187,7 +188,7 @@ void Departures::bury_ready(const ReadyIndex::Head& at, const Run& run, const Cu
 
 std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const RecordRef> records,
                                          const Consumers& consumers) {
-  std::vector<RecordRef> admitted;
+  std::vector<RecordRef> admitted, dying;
   admitted.reserve(records.size());
   // Messages that consumers take at once do not count towards the limit, because they are delivered
   // within this turn. With message groups, a consumer that has room may still get none.
@@ -211,8 +212,9 @@ std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const Re
     batch.reject(ref.number, state_.queue.def().uid, RefusalReason::maxlen);
     if (state_.settings->overflow == Overflow::reject_publish_dlx &&
         state_.settings->dead_letter_exchange)
-      dead_letters_.bury_refused(m, batch.block);
+      dying.push_back(ref);
   }
+  if (!dying.empty()) dead_letters_.bury_refused(batch, dying, admitted.empty());
   return admitted;
 }
 

@@ -73,7 +73,7 @@ class Departures {
   RestoredMessages& restored(RestoreMark mark);
   void pump_restored();
   /// The log index that the answer to the rejected records has to wait for; 0 = none.
-  LogIndex log_refusals() { return dead_letters_.log_refusals(); }
+  LogIndex take_refusal_index() { return dead_letters_.take_refusal_index(); }
   /// Messages that come back together. A classic queue drops those beyond its limit at once.
   struct Returning {
     bool to_back{false};  ///< they go behind the ready messages

@@ -72,7 +72,7 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
       state_.ledger.pager().wants_whole_runs())
     state_.wants_pump = true;
   if (state_.settings->overflow == Overflow::reject_publish_dlx)
-    index = std::max(index, departures_.log_refusals());
+    index = std::max(index, departures_.take_refusal_index());
   return duplicates ? as_safe_as_all() : index;
 }
 

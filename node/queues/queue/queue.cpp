@@ -343,7 +343,6 @@ void Queue::pump_running() {
   publish_held_up();
   dispatcher_.unready().notify_settled();
   if (over()) return;
-  dispatcher_.unready().dead_letters().flush_refusals();
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());
@@ -376,7 +375,6 @@ void Queue::on_durable(LogIndex up_to) {
   change([&] {
     if (auto& logger = dispatcher_.state().backlog_logger; logger && logger->on_durable()) logger.reset();
     ledger_.trim(dispatcher_.reader_run());
-    dispatcher_.unready().dead_letters().send_refusals(up_to);
     dispatcher_.on_progress();
   });
 }

@@ -227,6 +227,28 @@ TEST_F(NextLeaderTest, ARefusedMessageIsADeadLetterOfOneLeaderAlone) {
   EXPECT_EQ(drain(2, "dead"), Bodies{"refused"});
 }
 
+TEST_F(NextLeaderTest, TheNextLeaderSendsTheDeadLetterOfARefusedMessageThatHasHadNoRoute) {
+  begin({{"x-dead-letter-exchange", FieldValue(std::string())},
+         {"x-dead-letter-routing-key", FieldValue(std::string("dead"))},
+         {"x-dead-letter-strategy", FieldValue(std::string("at-least-once"))},
+         {"x-overflow", FieldValue(std::string("reject-publish-dlx"))},
+         {"x-max-length", FieldValue(std::int64_t{1})}},
+        metadata::QueueType::classic);
+  auto& client = client_on(3);
+  for (const char* body : {"first", "refused"}) publish(client, "q", body);
+  run();
+  elect(1);
+  run();
+  EXPECT_EQ(drain(3, "q"), Bodies{"first"});
+  publish(client, "q", "second");
+  run();
+  EXPECT_EQ(stats().ready, 1U) << "the refused message takes no room";
+  queue_on(2, "dead");
+  pass(2'100);
+  EXPECT_EQ(drain(2, "dead"), Bodies{"refused"});
+  EXPECT_EQ(stats().unacked, 0U);
+}
+
 /// The newcomer's node leads next, so its calls come before the consumer of the other node.
 TEST_F(NextLeaderTest, AnExclusiveNewcomerPutsNoConsumerOut) {
   begin({}, metadata::QueueType::classic);
