@@ -56,6 +56,8 @@ void DeadLetters::flush() {
   const RunRef run = std::exchange(open_, nullptr);  // A target may have dead letters of its own.
   const RunKey key{run->source(), ++last_run_};
   sent_.emplace(key, run);
+  // A source sends only while it holds its lease, so this run is no straggler of a deposed leader.
+  if (doubted_tenures_.contains({run->source(), run->tenure()})) run->vouch_for_tenure();
   run->seal(
       [this, key, strategy = run->strategy()](metadata::QueueUid target, std::size_t letters) {
         if (strategy != LetterStrategy::parcel) under_way_ -= letters;
@@ -335,13 +337,16 @@ void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
 
 /// The default strategy gives a letter up only for a target that is full or transient.
 void DeadLetters::on_refused(LetterRun& run, metadata::QueueUid target) {
-  if (run.strategy() == LetterStrategy::parcel) return run.fail_parcel();
   const LetterRun::Part& part = run.parts().at(target);
+  const bool is_doubted =
+      run.tenure() != 0 && was_refused_for(*part.batch, RefusalReason::old_tenure);
+  if (is_doubted) doubted_tenures_.emplace(run.source(), run.tenure());
+  if (run.strategy() == LetterStrategy::parcel) return run.fail_parcel();
   const bool spares_live = run.restore_mark() != 0 && drops_oldest(target);
   if (spares_live) restore_refusals_[run.source()] = {target, clock_.steady_ms()};
   const bool is_full = was_refused_for(*part.batch, RefusalReason::maxlen);
-  const bool is_awaited =
-      run.strategy() == LetterStrategy::awaited && (spares_live || (part.is_durable && !is_full));
+  const bool is_awaited = run.strategy() == LetterStrategy::awaited &&
+                          (spares_live || is_doubted || (part.is_durable && !is_full));
   if (!is_awaited && run.strategy() != LetterStrategy::kept) return tell_dropped(run.source());
   if (is_down(target)) waits_.down.emplace(run.source(), target);
   if (is_awaited)
@@ -427,6 +432,8 @@ void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   const metadata::QueueDef* const def = owner_.listed(queue);
   if (def == nullptr || !metadata::is_remainder(*def)) retried_.awaited.remove_all(queue);
   told_.erase(queue);
+  doubted_tenures_.erase(doubted_tenures_.lower_bound({queue, 0}),
+                         doubted_tenures_.lower_bound({queue + 1, 0}));
   restore_refusals_.erase(queue);
 }
 

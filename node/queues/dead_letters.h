@@ -157,6 +157,8 @@ class DeadLetters {
   std::map<metadata::QueueUid, Millis> told_;
   /// By source queue: the target and the steady time of the last refusal.
   std::map<metadata::QueueUid, std::pair<metadata::QueueUid, Millis>> restore_refusals_;
+  /// The sources and their tenures that a target has refused as too old.
+  std::set<std::pair<metadata::QueueUid, std::uint64_t>> doubted_tenures_;
   std::set<metadata::QueueUid> waiting_;
   std::set<metadata::QueueUid> awaiting_metadata_;
   std::pair<metadata::Freshness, bool> awaited_in_;  // with lacks_majority(), when the first began

@@ -35,8 +35,8 @@ std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way) {
 bool LetterRun::has_room_for(const Departure& way, const TransferTicket* ticket) const {
   static constexpr Bound<std::size_t> kMostLetters{"letters of a run", 512, 1};
   constexpr std::size_t kMostBytes = 128 << 10;
-  const std::uint64_t tenure = ticket == nullptr ? 0 : ticket->id.tenure;
-  return letters_.size() < kMostLetters && tenure == (terms_ ? terms_->transfer->tenure : 0) &&
+  return letters_.size() < kMostLetters &&
+         tenure() == (ticket == nullptr ? 0 : ticket->id.tenure) &&
          bytes_ + (way.block ? way.block->size() : 0) <= kMostBytes;
 }
 

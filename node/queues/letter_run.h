@@ -61,6 +61,10 @@ class LetterRun {
   /// Requires: the run is empty, and `host` finds all targets of the parcel.
   void add_parcel(Position position, OpenParcel parcel, const TransferTicket& ticket,
                   const TransferHost& host);
+  /// 0 if the letters have no numbers.
+  std::uint64_t tenure() const { return terms_ ? terms_->transfer->tenure : 0; }
+  /// Makes a target take the letters even if it may have forgotten their tenure.
+  void vouch_for_tenure() { terms_->transfer->oldest_tenure = 0; }
   /// Ends the collection. `settled` is called once for each target, possibly after the run's end.
   void seal(const Settled& settled);
   /// The part that publish_next() sends; null after the last one. Requires: seal().

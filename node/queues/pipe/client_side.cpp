@@ -139,7 +139,7 @@ bool ClientSide::on_refused(In& in) {
   for (std::uint64_t n = in.num(in.remaining()); n > 0 && in.ok(); --n) {
     Refusal refusal{.record = static_cast<std::uint32_t>(in.num(UINT32_MAX))};
     refusal.queue = in.num();
-    if (const std::uint64_t reason = in.num(); reason <= static_cast<std::uint64_t>(RefusalReason::not_held))
+    if (const std::uint64_t reason = in.num(); reason <= static_cast<std::uint64_t>(RefusalReason::old_tenure))
       refusal.reason = static_cast<RefusalReason>(reason);
     if (entry != nullptr && entry->batch) entry->batch->refusals.push_back(refusal);
   }

@@ -82,11 +82,14 @@ void Queue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
 Queue::Intake Queue::take(PublishBatch& batch, std::span<const RecordRef> records) {
   if (dispatcher_.enqueuer().holds_up(batch, records)) return Intake::taken;
   if (batch.origin.sequence != 0 && came_before(batch, records)) return Intake::answered;
-  if (is_closed() || host_.refuses_client(batch, records) || dispatcher_.enqueuer().would_overtake(batch, records) ||
+  const bool is_too_old = batch.terms && batch.terms->transfer && ledger_.is_copy() &&
+                          ledger_.repeats().received().may_have_forgotten(batch, host_);
+  if (is_too_old || is_closed() || host_.refuses_client(batch, records) || dispatcher_.enqueuer().would_overtake(batch, records) ||
       (ledger_.log() != nullptr && !ledger_.log()->takes(batch, records))) [[unlikely]] {
     if (batch.origin.sequence != 0) ledger_.repeats().producers().refused(batch.origin);
     dispatcher_.enqueuer().note_refusal(batch, records);
-    batch.reject(records, def_->uid, is_closed() ? RefusalReason::unavailable : RefusalReason::outage);
+    using enum RefusalReason;
+    batch.reject(records, def_->uid, is_closed() ? unavailable : is_too_old ? old_tenure : outage);
     batch.answered();
     return Intake::answered;
   }

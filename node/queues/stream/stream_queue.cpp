@@ -64,12 +64,14 @@ void StreamQueue::take(PublishBatch& batch, std::span<const RecordRef> records) 
     records = unreceived;
   }
   const bool fresh = !over() && !records.empty() && !closed_ && verdict == Verdict::fresh;
-  if (fresh && !host_.refuses_client(batch, records) && !would_drop_live(batch, records) &&
-      log_.takes(batch, records))
+  const bool is_too_old = batch.terms && taken_.received.may_have_forgotten(batch, host_);
+  if (fresh && !is_too_old && !host_.refuses_client(batch, records) &&
+      !would_drop_live(batch, records) && log_.takes(batch, records))
     return append(batch, records);
   if (fresh && sequenced) taken_.producers.refused(batch.origin);
+  const RefusalReason reason = is_too_old ? RefusalReason::old_tenure : RefusalReason::outage;
   if (fresh || verdict == Verdict::doubtful || (closed_ && !over()))
-    batch.reject(records, def().uid, fresh ? RefusalReason::outage : RefusalReason::unavailable);
+    batch.reject(records, def().uid, fresh ? reason : RefusalReason::unavailable);
   batch.lost |= why_deposed() != QueueError::none || verdict == Verdict::stale;
   batch.answered();
 }

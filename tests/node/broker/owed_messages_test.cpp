@@ -233,6 +233,44 @@ TEST_F(OwedMessagesTest, CommitsWaitInOrderForARefusingTargetAndDelayNoOther) {
   EXPECT_EQ(anchor->stats().waiting_commits, 0U);
 }
 
+/// Sends `failed` the first transfer of a tenure of `jobs`, and returns the batch.
+class OldTenureTest : public OwedMessagesTest {
+ protected:
+  PublishBatchRef transfer(std::uint64_t tenure) {
+    PublishBatchRef batch(new PublishBatch(nullptr));
+    publish(client_, "jobs", "letter");
+    broker_->endpoint("/", "jobs")->get(1'000, true, [&batch](const GetResult& got) {
+      batch->block = copy_record(got.delivery->message, {});
+    });
+    sync();
+    batch->count = 1;
+    batch->terms = std::make_shared<PublishTerms>(
+        PublishTerms{Transfer{uid("jobs"), tenure, tenure, {}, {1}}});
+    const RecordRef record{0, 0};
+    broker_->endpoint("/", "failed")->publish(*batch, {&record, 1});
+    sync();
+    return batch;
+  }
+};
+
+TEST_F(OldTenureTest, ALateTransferOfAForgottenTenureIsRefused) {
+  for (std::uint64_t tenure = 1; tenure <= 20; ++tenure) transfer(tenure);
+  const PublishBatchRef late = transfer(1);
+  ASSERT_EQ(late->refusals.size(), 1U);
+  EXPECT_EQ(late->refusals.front().reason, RefusalReason::old_tenure);
+  EXPECT_TRUE(transfer(19)->refusals.empty());
+  EXPECT_EQ(ready("failed"), 20U);
+}
+
+TEST_F(OldTenureTest, ASourceWhoseLogWasSetBackStillGetsItsLettersThrough) {
+  for (std::uint64_t n = 1; n <= 20; ++n) transfer((std::uint64_t{1} << 60) + n);
+  reject_job();
+  for (int n = 0; n < 3; ++n) sync();
+  EXPECT_EQ(ready("failed"), 20U);
+  pass_seconds(2);
+  EXPECT_EQ(ready("failed"), 21U);
+}
+
 TEST_F(OwedMessagesTest, TheRemovalOfARouteWaitsForEarlierRejections) {
   declare_exchange(client_, "inner", "fanout");
   const metadata::BindingDef outer{

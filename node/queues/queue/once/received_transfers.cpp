@@ -19,6 +19,17 @@ bool ReceivedTransfers::contains(metadata::QueueUid source, TransferId id) const
   return found != numbers_.end() && found->second.contains(id.number);
 }
 
+bool ReceivedTransfers::may_have_forgotten(const PublishBatch& batch,
+                                           const TransferHost& host) const {
+  if (!batch.terms || !batch.terms->transfer) return false;
+  const Transfer& transfer = *batch.terms->transfer;
+  const auto& all = *numbers_;
+  if (transfer.oldest_tenure == 0 || all.contains({transfer.source, transfer.tenure})) return false;
+  const auto later = std::distance(all.lower_bound({transfer.source, transfer.tenure}),
+                                   all.lower_bound({transfer.source + 1, 0}));
+  return static_cast<std::size_t>(later) >= kEndedTenuresKept && host.has_lasting_transfers();
+}
+
 std::vector<RecordRef> ReceivedTransfers::without_received(
     const Transfer& transfer, std::span<const RecordRef> records) const {
   std::vector<RecordRef> fresh;
@@ -69,7 +80,8 @@ void ReceivedTransfers::add(const codec::TransferReceipt& receipt) {
     numbers.erase(numbers.front().first, numbers.front().end);
   ranges_ += static_cast<std::uint32_t>(numbers.range_count());
   if (is_new)
-    forget(receipt.source, std::min(receipt.oldest_tenure, receipt.tenure), kEndedTenuresKept);
+    forget(receipt.source, std::min(receipt.oldest_tenure, receipt.tenure),
+           receipt.keeps_all_ranges ? kEndedTenuresKept : kEndedTenuresKept.shipped());
 }
 
 /// The search begins at a place that depends on the tenure, so it reaches all entries in time.

@@ -25,10 +25,13 @@ namespace warren::broker {
 class ReceivedTransfers {
  public:
   /// A deposed leader may still have transfers on their way, so this many ended tenures stay.
-  static constexpr std::size_t kEndedTenuresKept = 16;
+  static constexpr Bound<std::size_t> kEndedTenuresKept{"ended tenures", 16, 1};
 
   bool contains(metadata::QueueUid source, TransferId id) const;
   void add(const codec::TransferReceipt& receipt);
+  /// Whether the batch is a transfer of a tenure that may have been forgotten. The target must
+  /// refuse it with the reason `old_tenure`.
+  bool may_have_forgotten(const PublishBatch& batch, const TransferHost& host) const;
   /// Returns the records whose transfers have not been taken yet.
   std::vector<RecordRef> without_received(const Transfer& transfer,
                                           std::span<const RecordRef> records) const;

@@ -87,8 +87,9 @@ enum class RefusalReason : std::uint8_t {
   unknown_route =
       3,  ///< the message matches no queue, and the node has no majority to be sure of that
   unconfirmable =
-      4,         ///< a message without a confirm went to its queues, but no receipt may cover it
-  not_held = 5,  ///< a commit settles a delivery that its client has lost, or has lost a piece
+      4,           ///< a message without a confirm went to its queues, but no receipt may cover it
+  not_held = 5,    ///< a commit settles a delivery that its client has lost, or has lost a piece
+  old_tenure = 6,  ///< see ReceivedTransfers::may_have_forgotten
 };
 
 /// A record of a batch: its number, and where it begins in the block.

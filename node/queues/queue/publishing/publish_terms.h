@@ -29,7 +29,9 @@ struct NumberRange {
 struct Transfer {
   metadata::QueueUid source{0};
   std::uint64_t tenure{0};
-  std::uint64_t oldest_tenure{0};        ///< no earlier one has transfers left
+  /// No earlier tenure has transfers left. It is 0 if the target has refused this tenure as too
+  /// old, and the source has held its lease since.
+  std::uint64_t oldest_tenure{0};
   std::vector<NumberRange> finished{};   ///< some numbers that the source will never send again
   std::vector<std::uint64_t> numbers{};  ///< by record number, or a single one for all records
 

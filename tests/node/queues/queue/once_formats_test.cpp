@@ -45,7 +45,7 @@ TEST(ReceivedTransfers, ATruncatedRowIsRefused) {
 }
 
 TEST(ReceivedTransfers, ATenureStaysWhileItsSourceHasUnfinishedTransfersInIt) {
-  constexpr std::uint64_t kTenures = 2 * ReceivedTransfers::kEndedTenuresKept;
+  constexpr std::uint64_t kTenures = 2 * ReceivedTransfers::kEndedTenuresKept.shipped();
   ReceivedTransfers received;
   for (std::uint64_t tenure = 1; tenure <= kTenures; ++tenure)
     received.add({7, tenure, 1, {{1, 2}}});
