@@ -115,13 +115,13 @@ bool ShovelRun::can_commit_moves(const std::string& queue) const {
   const shovel::Uri& from = shovel_->uri_of(End::source);
   const shovel::Uri& to = shovel_->uri_of(End::destination);
   if (!from.is_here() || !to.is_here()) return false;
-  const auto takes_part = [](const metadata::QueueDef* def) {
-    return def != nullptr && broker::AtomicCommit::takes_part(*def);
-  };
   const metadata::QueueDef* source = catalogue.find_queue(from.vhost, queue);
-  const auto& target = shovel_->definition().destination.queue;
-  return takes_part(source) && !source->auto_delete &&
-         (!target || takes_part(catalogue.find_queue(to.vhost, *target)));
+  if (source == nullptr || !broker::AtomicCommit::takes_part(*source) || source->auto_delete)
+    return false;
+  const auto& name = shovel_->definition().destination.queue;
+  if (!name) return true;
+  const metadata::QueueDef* target = catalogue.find_queue(to.vhost, *name);
+  return target != nullptr && broker::AtomicCommit::can_receive(shared_.broker.queues(), *target);
 }
 
 /// If the source's channel has closed, the deliveries are looked for in vain in the destination's.

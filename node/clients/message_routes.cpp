@@ -249,8 +249,8 @@ void MessageWriter::leave_out_deleted() {
 /// Returns the originally routed queues that still exist. The default exchange routes by name, so
 /// its queue may have been declared since.
 bool MessageWriter::has_only_replicated_targets() const {
-  return std::ranges::all_of(route_->targets, [](const Target* target) {
-    return AtomicCommit::takes_part(target->queue->def());
+  return std::ranges::all_of(route_->targets, [this](const Target* target) {
+    return AtomicCommit::can_receive(caller_.broker().queues(), target->queue->def());
   });
 }
 

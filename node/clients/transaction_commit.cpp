@@ -175,9 +175,9 @@ bool TransactionCommit::take_settlements() {
 bool TransactionCommit::route_some() {
   static constexpr Bound<std::size_t> kRoutedAtOnce{"routed for a commit", 4'096, 1};
   Broker& broker = links_.caller.broker();
-  const auto takes_part = [&broker](metadata::QueueUid uid) {
+  const auto can_receive = [&broker](metadata::QueueUid uid) {
     const metadata::QueueDef* def = broker.catalogue().find_queue(uid);
-    return def == nullptr || AtomicCommit::takes_part(*def);
+    return def == nullptr || AtomicCommit::can_receive(broker.queues(), *def);
   };
   std::vector<metadata::QueueUid> targets;
   for (std::size_t copies = 0; atomic_ && unrouted_ != messages_.end(); ++unrouted_) {
@@ -188,8 +188,8 @@ bool TransactionCommit::route_some() {
     if (!is_certain && outcome_ == Outcome::done) outcome_ = Outcome::unavailable;
     const bool returns_to_shovel =
         attached_ && is_certain && targets.empty() && unrouted_->unroutable != IfUnroutable::drop;
-    if (returns_to_shovel || !std::ranges::all_of(targets, takes_part) ||
-        !std::ranges::all_of(unrouted_->queues, takes_part))
+    if (returns_to_shovel || !std::ranges::all_of(targets, can_receive) ||
+        !std::ranges::all_of(unrouted_->queues, can_receive))
       atomic_.reset();
     else if (!targets.empty())
       atomic_->add(unrouted_->block, targets);
@@ -199,6 +199,7 @@ bool TransactionCommit::route_some() {
 }
 
 void TransactionCommit::begin_atomic() {
+  if (atomic_ && !attached_ && atomic_->lacks_anchor()) atomic_.reset();
   ProtocolCounts& counts = links_.caller.protocol_counts();
   if (has_messages_ || links_.deliveries.kept_count() != 0)
     ++(atomic_ ? counts.atomic_commits : counts.other_commits);

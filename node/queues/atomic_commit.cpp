@@ -46,6 +46,7 @@ void AtomicCommit::add(BlockRef block, std::span<const metadata::QueueUid> targe
     Load& load = targets_[uid];
     ++load.count;
     load.body_bytes += body_bytes;
+    load.largest_record = std::max(load.largest_record, block->size());
   }
   const bool is_alike =
       !messages_.empty() && std::ranges::equal(*messages_.back().targets, targets);
@@ -124,15 +125,23 @@ std::size_t AtomicCommit::end_of_piece() const {
 /// The guard judges a late batch by its queue, so a protected target is preferred. Otherwise the
 /// oldest queue that does not end by itself is the least likely to be deleted amid the commit.
 std::shared_ptr<QueueEndpoint> AtomicCommit::choose_anchor() const {
-  if (const metadata::QueueUid guarded = targets_.size() == 1 ? 0 : protected_target())
-    return find_queue(guarded);
+  if (auto guarded = find_queue(targets_.size() == 1 ? 0 : protected_target());
+      guarded && takes_part(guarded->def()))
+    return guarded;
   std::shared_ptr<QueueEndpoint> chosen;
   for (const auto& [uid, load] : targets_) {
     auto target = find_queue(uid);
-    if (target && !target->def().auto_delete) return target;
+    if (!target || !takes_part(target->def())) continue;
+    if (!target->def().auto_delete) return target;
     if (!chosen) chosen = std::move(target);
   }
   return chosen;
+}
+
+bool AtomicCommit::lacks_anchor() const {
+  return settlements_.empty() && !choose_anchor() &&
+         std::ranges::any_of(
+             targets_, [this](const auto& target) { return find_queue(target.first) != nullptr; });
 }
 
 /// The messages cannot be matched with the deliveries if one of them had no route.
@@ -166,6 +175,8 @@ void AtomicCommit::ask_for_room() {
   for (const auto& [uid, load] : targets_) {
     const auto target = find_queue(uid);
     if (!target) continue;
+    if (!takes_part(target->def()) && load.largest_record > kCopiedRecordMax)
+      room_ = CommitResult::full;
     const QueueSettings settings = links_.settings_for(target->def());
     const bool may_refuse = settings.overflow != Overflow::drop_head &&
                             (settings.max_length || settings.max_length_bytes);
@@ -238,7 +249,7 @@ void AtomicCommit::send_piece() {
     settlements_.clear();  // The deliveries of a deleted queue need none.
     for (RoutedMessage& message : messages_) message.origin = 0;
     anchor_ = anchor = choose_anchor();
-    if (!anchor) return finish(CommitResult::stored);
+    if (!anchor) return finish(lacks_anchor() ? CommitResult::deleted : CommitResult::stored);
   }
   const std::size_t first = std::exchange(sent_.messages, end_of_piece());
   BlockRef block = pack_parcel(std::span(messages_).subspan(first, sent_.messages - first), traits_,

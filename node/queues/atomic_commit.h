@@ -47,9 +47,13 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
 
   explicit AtomicCommit(Links links) : links_(std::move(links)) {}
 
-  /// Whether the queue can be a target, or the source of the settled deliveries.
+  /// Whether the queue can be an anchor, and so the source of the settled deliveries.
   static bool takes_part(const metadata::QueueDef& def) {
     return def.moves() && def.type != metadata::QueueType::stream;
+  }
+  /// Whether the queue can be a target. A stream recognises a repeated parcel only with the flag.
+  static bool can_receive(const TransferHost& host, const metadata::QueueDef& def) {
+    return takes_part(def) || (def.moves() && host.has_lasting_transfers());
   }
 
   /// `block` has one record. `targets` is not empty.
@@ -66,11 +70,13 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
     traits_ = traits;
   }
   bool empty() const { return messages_.empty() && settlements_.empty(); }
+  /// Whether the commit settles nothing, and has only streams as targets.
+  bool lacks_anchor() const;
   /// Whether the guard protects the order in some target.
   bool is_order_protected() const { return protected_target() != 0; }
 
   /// `done` may be called at once, or from within a queue, which it must not call.
-  /// Requires: !empty().
+  /// Requires: !empty() and !lacks_anchor().
   void start(Done done);
   /// The client is leaving, and its holders are about to be released. The commit keeps its
   /// deliveries until it has ended. `done` is not called any more.
@@ -80,12 +86,13 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   class Receipt;
   struct Load {
     std::uint64_t count{0}, body_bytes{0};
+    std::size_t largest_record{0};
   };
 
   /// Null if the queue is deleted.
   std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid uid) const;
   metadata::QueueUid protected_target() const;
-  /// Null if all targets are gone.
+  /// Null if all targets are gone, or are streams.
   std::shared_ptr<QueueEndpoint> choose_anchor() const;
   /// The end of the messages that the next piece holds.
   std::size_t end_of_piece() const;

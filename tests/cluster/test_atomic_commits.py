@@ -133,20 +133,21 @@ def test_a_commit_needs_only_the_rights_to_read_its_queue_and_write_to_its_excha
 
 @case(1, weight=1, oracle=False)
 def test_transactions_that_are_not_atomic_still_commit(bed):
-    """The first one has a stream as a target, the second a non-durable queue, and the third two sources."""
+    """They have a non-durable target, two sources, or only a stream as a target."""
     for queue, arguments in (("jobs", {}), ("more", {}), ("bills", {}), ("log", {"x-queue-type": "stream"})):
         channel = declare(bed, "n1", queue, arguments)
     channel.declare("passing")
-    fill(bed, "n1", "jobs", 3)
+    fill(bed, "n1", "jobs", 2)
     fill(bed, "n1", "more", 1)
     worker = AmqpWorker(bed, "n1")
-    for target in ("log", "passing"):
-        worker.take()
-        worker.commit("bills", target)
+    worker.take()
+    worker.commit("bills", "passing")
     worker.take()
     worker.channel.ack(worker.channel.get("more").delivery_tag)
     worker.commit("bills")
-    await_lengths(bed, "n1", jobs=0, more=0, bills=3, log=1, passing=1)
+    worker.channel.publish("", "log", b"entry", PERSISTENT)
+    worker.channel.call("tx.commit")
+    await_lengths(bed, "n1", jobs=0, more=0, bills=2, log=1, passing=1)
 
 
 # -- through faults --------------------------------------------------------------------------------

@@ -5,8 +5,8 @@ import json
 import re
 
 from harness import case, eq, until
-from jobs import (ONE_COPY, PLUGINS, QUORUM, await_lengths, await_rest, dead_letters_to, declare, each_once,
-                  fill, numbers, ready, wire)
+from jobs import (ONE_COPY, PERSISTENT, PLUGINS, QUORUM, await_lengths, await_rest, dead_letters_to, declare,
+                  each_once, fill, numbers, ready, wire)
 from test_dead_letters import AT_LEAST_ONCE
 from test_delayed import held
 from test_http import ask
@@ -123,6 +123,29 @@ def test_a_shovel_moves_each_message_once_when_its_sources_leader_dies_on(bed, i
     all_arrive_once(bed, survivor, COUNT // 2)
 
 
+@case(weight=6, oracle=False, long={"stream"}, table={"source": "n1", "stream": "n2"})
+def test_moved_messages_reach_a_stream_once_through_the_killed_leader_of_the(bed, victim):
+    declare(bed, "n2", "target", {"x-queue-type": "stream"})
+    declare(bed, "n1", "source")
+    fill(bed, "n1", "source", COUNT)
+    kill_amid(bed, lambda: bed.ctl("n3", "move_messages", "source", "target", "--all", timeout=120),
+              victim).result()
+    await_lengths(bed, "n3", source=0, target=COUNT)
+
+
+@case(weight=6, oracle=False)
+def test_refused_publishes_become_dead_letters_once_through_a_killed_leader(bed):
+    declare_route(bed, {"x-max-length": 0, "x-overflow": "reject-publish-dlx"}, count=0)
+    publisher = wire(bed, "n3")
+
+    def publish_all():
+        for body in numbers(COUNT // 2):
+            publisher.publish("", "source", body.encode(), PERSISTENT)
+    kill_amid(bed, publish_all, "n1").result()
+    await_lengths(bed, "n3", target=COUNT // 2)
+    all_arrive_once(bed, count=COUNT // 2)
+
+
 @case(count=1, weight=1, oracle=False)
 def test_dead_letters_arrive_in_the_order_of_their_rejections(bed):
     declare(bed, "n1", "target")
@@ -140,7 +163,7 @@ def test_dead_letters_arrive_in_the_order_of_their_rejections(bed):
 def test_a_shovel_that_falls_back_to_confirms_returns_no_message(bed):
     declare(bed, "n1", "source", {**QUORUM, "x-delivery-limit": 0})
     declare(bed, "n1", "target")
-    declare(bed, "n1", "audit", {"x-queue-type": "stream"})
+    wire(bed, "n1").declare("audit")  # It is not durable, so no commit can have it as a target.
     for queue in ("target", "audit"):
         wire(bed, "n1").bind(queue, "amq.fanout")
     fill(bed, "n1", "source", 50)

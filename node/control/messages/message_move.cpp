@@ -73,7 +73,7 @@ class MessageMoveWork final : public QueueWork {
       return refuse(fmt::format("queue '{}' in vhost '{}' is gone, or cannot be reached", target_,
                                 call_.vhost()));
     }
-    const bool is_atomic = moves_atomically(queue->def(), target->def());
+    const bool is_atomic = moves_atomically(call_, queue->def(), target->def());
     if (!taken_.empty() && (is_last || !is_atomic || !room_ || taken_bytes_ >= kCommitBytesMax ||
                             taken_.size() >= kCommitMessagesMax || now() >= gathered_at_))
       return send(queue, *target);
@@ -165,7 +165,7 @@ class MessageMoveWork final : public QueueWork {
     ++under_way_;
     send_taken(call_, queue, holder_, target, std::exchange(taken_, {}),
                [this, self = shared_from_this(), positions = std::move(positions),
-                is_atomic = moves_atomically(queue->def(), target.def())](Arrival arrival) {
+                is_atomic = moves_atomically(call_, queue->def(), target.def())](Arrival arrival) {
                  on_arrival(positions, arrival, is_atomic);
                });
     return true;

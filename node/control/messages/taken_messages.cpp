@@ -16,8 +16,10 @@ Arrival arrival_of_commit(broker::CommitResult result) {
 
 }  // namespace
 
-bool moves_atomically(const metadata::QueueDef& source, const metadata::QueueDef& target) {
-  return broker::AtomicCommit::takes_part(source) && broker::AtomicCommit::takes_part(target);
+bool moves_atomically(const AdminCall& call, const metadata::QueueDef& source,
+                      const metadata::QueueDef& target) {
+  return broker::AtomicCommit::takes_part(source) &&
+         broker::AtomicCommit::can_receive(call.broker().queues(), target);
 }
 
 broker::PublishBatchRef send_taken(const AdminCall& call,
@@ -27,7 +29,7 @@ broker::PublishBatchRef send_taken(const AdminCall& call,
   const metadata::QueueUid uid = target.def().uid;
   for (const TakenMessage& message : messages)
     call.broker().flow().count_bytes(message.record->size());
-  if (moves_atomically(source->def(), target.def())) {
+  if (moves_atomically(call, source->def(), target.def())) {
     const auto commit = broker::make_atomic_commit(call.broker());
     broker::CommitSettlement removal{holder, broker::Settle::ack, {}};
     for (TakenMessage& message : messages) {

@@ -17,7 +17,8 @@ struct TakenMessage {
 };
 
 /// Whether messages leave the source and reach the target in one commit.
-bool moves_atomically(const metadata::QueueDef& source, const metadata::QueueDef& target);
+bool moves_atomically(const AdminCall& call, const metadata::QueueDef& source,
+                      const metadata::QueueDef& target);
 
 /// The caller settles the messages after `done`, which must keep `call` alive. Returns the batch of
 /// a publish, and null for a commit. Requires: `holder` holds the messages; there is only one

@@ -367,7 +367,7 @@ class QueueEndpoint {
   /// One message for basic.get, to be settled under `holder`; `done` may be called at once.
   /// With `no_ack`, the caller acknowledges it on behalf of its client, and only the counters differ.
   virtual void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) = 0;
-  /// A queue answers the last two kinds, and a stream the others. release(holder) withdraws the request. `done` is empty if it has no answer.
+  /// A queue answers the last three kinds, and a stream the first five. release(holder) withdraws the request. `done` is empty if it has no answer.
   virtual void request(HolderId /*holder*/, const LeaderRequest&, const OnReply& done) {
     if (done) done({QueueError::unsupported});
   }

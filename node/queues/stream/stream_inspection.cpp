@@ -25,6 +25,9 @@ void StreamQueue::request(HolderId holder, const LeaderRequest& request, const O
 }
 
 void StreamQueue::take_request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
+  if (std::holds_alternative<RoomQuery>(request))
+    return done(log_.takes(PublishBatch(nullptr), {}) ? LeaderReply{.has_room = true}
+                                                      : LeaderReply{QueueError::unsupported});
   if (const auto* place = std::get_if<PlaceReport>(&request)) {
     if (const auto report = decode_loan_report(place->report))
       lent_.on_report(holder, *report, place->held);

@@ -87,6 +87,7 @@ bool StreamQueue::came_again(const PublishBatch& batch, std::span<const RecordRe
 bool StreamQueue::would_drop_live(const PublishBatch& batch,
                                   std::span<const RecordRef> records) const {
   if (retention_.max_length_bytes < 0 || index_->first() >= newest_.live_end ||
+      (batch.terms && batch.terms->limits == PublishTerms::Limits::waived) ||
       MessageView(batch.block->data() + records.front().offset).restore_mark() == 0)
     return false;
   const auto bytes =
