@@ -70,7 +70,7 @@ constexpr auto kSwitchTable = std::to_array<Switch>({
     {Way::shovel, Act::rescue_target},
     {Way::shovel, Act::refuse},
     {Way::shovel, Act::stream_source},
-    {Way::shovel, Act::stream_target, "A stream takes part in no commit, so a crash doubles."},
+    {Way::shovel, Act::stream_target},
     {Way::move, Act::none},
     {Way::move, Act::fail},
 });

@@ -48,7 +48,7 @@ class MessageTransfer final : public broker::Publisher,
     copy_ = copy;
     removal().copy = copy;
     removal().is_atomic = broker::AtomicCommit::takes_part(source->def()) &&
-                          broker::AtomicCommit::takes_part(target.def());
+                          broker::AtomicCommit::can_receive(broker_.queues(), target.def());
     if (removal().is_atomic) return commit(source, target.def().uid, std::move(record));
     const broker::PublishBatchRef batch(new broker::PublishBatch(shared_from_this()));
     batch->block = std::move(record);

@@ -153,11 +153,10 @@ class SimulatedShovel final : private shovel::ShovelHost {
   std::int64_t wall_s() const override { return app_.wall_ms() / 1'000; }
 
   bool can_commit_moves(const std::string& queue) const override {
-    const auto takes_part = [this](const std::string& name) {
-      const auto* def = find_queue(name);
-      return def != nullptr && broker::AtomicCommit::takes_part(*def);
-    };
-    return takes_part(queue) && takes_part(shovel_.definition().destination.queue.value_or(""));
+    const auto* source = find_queue(queue);
+    const auto* target = find_queue(shovel_.definition().destination.queue.value_or(""));
+    return source != nullptr && broker::AtomicCommit::takes_part(*source) && target != nullptr &&
+           broker::AtomicCommit::can_receive(app_.broker().queues(), *target);
   }
   void attach_deliveries(std::uint64_t first, std::uint64_t last) override {
     const auto transaction = [this](shovel::End end) {
