@@ -1,6 +1,5 @@
 #include "node/broker/events.h"
 
-#include "cluster/metadata/balancing_record.h"
 #include "node/broker/definitions/logout_record.h"
 #include "node/message/properties.h"
 #include "node/broker/command_lines.h"
@@ -124,11 +123,11 @@ struct CommandEvents {
     add("policy.cleared", texts({{"name", c.name}, {"vhost", c.vhost}}));
   }
   void operator()(const metadata::PutParameter& c) {
-    if (c.def.vhost.empty() && (metadata::is_balancing_record(c.def.name) || is_hidden_record(c.def.name))) return;
+    if (c.def.vhost.empty() && is_hidden_record(c.def.name)) return;
     add("parameter.set", texts({{"name", c.def.name}, {"vhost", c.def.vhost}, {"component", c.def.component}}));
   }
   void operator()(const metadata::DeleteParameter& c) {
-    if (c.vhost.empty() && (metadata::is_balancing_record(c.name) || is_hidden_record(c.name))) return;
+    if (c.vhost.empty() && is_hidden_record(c.name)) return;
     add("parameter.cleared", texts({{"name", c.name}, {"vhost", c.vhost}, {"component", c.component}}));
   }
   void operator()(const metadata::PutVhost& c) {

@@ -243,8 +243,7 @@ void list_global_parameters(AdminCall& call) {
   json::object derived = derived_global_parameters(call);
   for (const auto& p : call.broker().catalogue().parameters())
     if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name" &&
-        !broker::is_migration_record(p.name) && !broker::is_hidden_record(p.name) &&
-        !metadata::is_balancing_record(p.name)) {
+        !broker::is_migration_record(p.name) && !broker::is_hidden_record(p.name)) {
       call.sink->row({{"name", p.name}, {"value", p.value}});
       derived.erase(p.name);
     }

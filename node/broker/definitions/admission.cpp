@@ -8,7 +8,6 @@
 
 #include "base/feature_list.h"
 #include "base/json_limits.h"
-#include "cluster/metadata/balancing_record.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/definitions/logout_record.h"
@@ -90,7 +89,7 @@ bool is_local_change(const metadata::Command& command, const metadata::Catalogue
   if (const auto* put = std::get_if<PutParameter>(&command))
     return is_local_parameter(put->def.vhost, put->def.name);
   if (const auto* drop = std::get_if<DeleteParameter>(&command))
-    return drop->vhost.empty() && (is_balancing_record(drop->name) || is_hidden_record(drop->name));
+    return drop->vhost.empty() && is_hidden_record(drop->name);
   if (const auto* declare = std::get_if<DeclareExchange>(&command))
     return declare->def.internal && declare->def.name.starts_with("amq.");
   if (const auto* drop = std::get_if<DeleteQueue>(&command)) {
@@ -126,8 +125,7 @@ bool is_local_parameter(std::string_view vhost, std::string_view name) {
   return vhost.empty() &&
          (name == "cluster_name" || name == "cluster_tags" || name == "internal_cluster_id" ||
           name == "imported_definition_hash_value" || is_backup_record(name) ||
-          is_standby_record(name) || is_migration_record(name) || is_hidden_record(name) ||
-          metadata::is_balancing_record(name));
+          is_standby_record(name) || is_migration_record(name) || is_hidden_record(name));
 }
 
 Result<void> check_admission(const metadata::Command& command,

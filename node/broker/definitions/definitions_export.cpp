@@ -7,7 +7,6 @@
 #include "base/encoding.h"
 #include "base/json_text.h"
 #include "base/text.h"
-#include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/group_arguments.h"
 #include "cluster/metadata/hash_exchange.h"
 #include "node/broker/definitions/definitions.h"
@@ -203,7 +202,7 @@ void DefinitionsExport::plan() {
           std::erase_if(all, [](const auto& def) {
             return !def.vhost.empty() || is_backup_record(def.name) ||
                    is_standby_record(def.name) || is_migration_record(def.name) ||
-                   is_hidden_record(def.name) || metadata::is_balancing_record(def.name);
+                   is_hidden_record(def.name);
           });
           return all;
         },
