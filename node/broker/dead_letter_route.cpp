@@ -37,14 +37,15 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   const std::vector<std::string_view> extra(dead.extra_keys.begin(), dead.extra_keys.end());
   std::vector<metadata::QueueUid> uids;
   const RoutingProperties routed(dead.properties, dead.headers(), native_of(message));
+  const RoutedParts parts{dead.exchange,  dead.routing_key,
+                          extra,          routed.headers(),
+                          routed.props(), routing::mqtt_topic_of(message, dead.routing_key)};
   if (has_exchange)
-    vhost->router.route(dead.exchange, dead.routing_key, extra, routed.headers(), uids,
-                        routed.props(), routing::Hold::all,
-                        routing::mqtt_topic_of(message, dead.routing_key));
+    vhost->router.route(parts.exchange, parts.routing_key, extra, parts.headers, uids,
+                        parts.properties, routing::Hold::all, parts.topic);
   for (const auto uid : awaited)
     if (std::ranges::count(uids, uid) == 0) uids.push_back(uid);
-  auto targets = broker.queue_deleter().vacancies().targets_of(def.vhost, dead.exchange,
-                                                               dead.routing_key, uids);
+  auto targets = broker.queue_deleter().vacancies().targets_of(def.vhost, parts, uids);
   if (targets.empty() && tell && has_exchange)
     broker.totals.unroutable.note(def.vhost, vhost->exchange_counts(dead.exchange),
                                   {dead.routing_key, {}, {}, def.name, false, broker.wall_ms()});

@@ -140,14 +140,15 @@ Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position 
   if (!amqp::scan_properties(props, sent)) return out;
   std::vector<metadata::QueueUid> uids;
   const RoutingProperties routed(props, sent.headers, native_of(message));
-  vhost->router.route(delay.name, message.routing_key(), extra, routed.headers(), uids,
-                      routed.props(), routing::Hold::behind,
-                      routing::mqtt_topic_of(message, message.routing_key()));
+  const RoutedParts parts{delay.name,     message.routing_key(),
+                          extra,          routed.headers(),
+                          routed.props(), routing::mqtt_topic_of(message, message.routing_key())};
+  vhost->router.route(parts.exchange, parts.routing_key, extra, parts.headers, uids,
+                      parts.properties, routing::Hold::behind, parts.topic);
   const auto source = broker_.queues().queue(delay.uid);
   if (TargetLines* const lines = source ? target_lines_of(*source) : nullptr)
     add_awaited_queues(*lines, position, uids);
-  out.targets = broker_.queue_deleter().vacancies().targets_of(delay.vhost, delay.name,
-                                                               message.routing_key(), uids);
+  out.targets = broker_.queue_deleter().vacancies().targets_of(delay.vhost, parts, uids);
   if (out.targets.empty()) return out;
   // The message's time to live begins here.
   out.block =

@@ -82,8 +82,7 @@ void pass_restore_mark(const metadata::Catalogue& catalogue, const MessageView& 
 }
 
 bool is_backup_record(std::string_view name) {
-  return name == kLastBackupParameter || name.starts_with(kRestoreParameterPrefix) ||
-         name.starts_with(kVacancyParameterPrefix);
+  return name == kLastBackupParameter || name.starts_with(kRestoreParameterPrefix);
 }
 
 }  // namespace warren::broker

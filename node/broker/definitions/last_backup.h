@@ -13,8 +13,6 @@
 namespace warren::broker {
 
 inline constexpr std::string_view kLastBackupParameter = "warren_last_backup";
-/// Begins the records of deleted queues that a restore is expected to replace.
-inline constexpr std::string_view kVacancyParameterPrefix = "warren_vacancy_";
 
 struct LastBackup {
   std::int64_t began_ms{0};  ///< Unix time; the backup is complete up to this moment

@@ -3,23 +3,27 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value_to.hpp>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
+#include "base/encoding.h"
 #include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/definitions/json_values.h"
-#include "node/broker/definitions/last_backup.h"
+#include "node/broker/deletion/route_sources.h"
+#include "node/broker/policies/policy.h"
 
 namespace warren::broker {
 namespace {
 
+constexpr std::string_view kVacancyParameterPrefix = "warren_state_vacancy_";
 /// An operator who wants no successor would otherwise fill the sources for ever.
 constexpr Millis kVacancyLifeMs = Millis{24} * 3'600'000;
 /// A successor gets its bindings, and the waiting commits, within this time.
 constexpr Millis kSuccessionMs = 15'000;
 
-/// The value of a parameter: uid, vhost, name, the wall time of the end, and the sources.
+/// The value of a parameter: uid, vhost, name, the wall time of the end, and former_routes().
 using VacancyRecord =
     std::tuple<metadata::QueueUid, std::string, std::string, Millis, std::vector<std::string>>;
 
@@ -61,14 +65,44 @@ class VacantQueue final : public QueueEndpoint {
   const metadata::QueueDef def_;
 };
 
+/// The commands that declare and bind the exchanges which lead to the queue, in base64. If the
+/// bindings are too many for a parameter, each exchange passes all messages on instead.
+boost::json::array former_routes(const Broker& broker, const metadata::QueueDef& def) {
+  constexpr std::size_t kRecordedBindingsMax = 1'000;
+  const metadata::Catalogue& catalogue = broker.catalogue();
+  const ExchangeNames sources = exchanges_leading_to(broker, def.vhost, def.name, true);
+  std::vector<metadata::BindingDef> bindings = catalogue.bindings_to(def.vhost, def.name, true);
+  for (const std::string& source : sources)
+    std::ranges::move(catalogue.bindings_to(def.vhost, source, false),
+                      std::back_inserter(bindings));
+  const bool is_exact = bindings.size() <= kRecordedBindingsMax;
+  boost::json::array routes;
+  const auto add = [&routes](const metadata::Command& command) {
+    routes.emplace_back(to_base64(metadata::encode_command(command)));
+  };
+  for (const std::string& source : sources) {
+    const metadata::ExchangeDef* const exchange = catalogue.find_exchange(def.vhost, source);
+    if (exchange == nullptr) continue;
+    add(metadata::DeclareExchange{is_exact ? *exchange
+                                           : metadata::ExchangeDef{def.vhost, source, "fanout"}});
+    if (!is_exact) add(metadata::Bind{{def.vhost, source, def.name}});
+  }
+  if (is_exact)
+    for (const metadata::BindingDef& binding : bindings) add(metadata::Bind{binding});
+  return routes;
+}
+
 }  // namespace
 
-metadata::Command Vacancies::record(const Broker& broker, const metadata::QueueDef& def) {
-  const ExchangeNames sources = exchanges_leading_to(broker, def.vhost, def.name, true);
+metadata::Command Vacancies::record(Broker& broker, const metadata::QueueDef& def) {
+  const std::string name = fmt::format("{}{}", kVacancyParameterPrefix, def.uid);
+  broker.log().info(LogArea::queue,
+                    "the messages for queue '{}' in vhost '{}' wait for its successor for a day, "
+                    "or until the global parameter '{}' is cleared",
+                    def.name, def.vhost, name);
   const boost::json::array value{def.uid, def.vhost, def.name, broker.wall_ms() + kVacancyLifeMs,
-                                 boost::json::array(sources.begin(), sources.end())};
-  return metadata::PutParameter{{"", "", fmt::format("{}{}", kVacancyParameterPrefix, def.uid),
-                                 boost::json::serialize(value)}};
+                                 former_routes(broker, def)};
+  return metadata::PutParameter{{"", "", name, boost::json::serialize(value)}};
 }
 
 void Vacancies::update() {
@@ -83,11 +117,19 @@ void Vacancies::update() {
     if (!value) continue;
     const auto stored = boost::json::try_value_to<VacancyRecord>(*value);
     if (!stored) continue;
-    const auto& [uid, vhost, name, ends_at, sources] = *stored;
-    known->second = {
-        std::make_shared<VacantQueue>(metadata::QueueDef{.vhost = vhost, .name = name, .uid = uid}),
-        {sources.begin(), sources.end()},
-        ends_at};
+    const auto& [uid, vhost, name, ends_at, routes] = *stored;
+    Vacancy& vacancy = known->second;
+    vacancy.endpoint =
+        std::make_shared<VacantQueue>(metadata::QueueDef{.vhost = vhost, .name = name, .uid = uid});
+    vacancy.ends_at = ends_at;
+    vacancy.routes.put_queue(name, uid);
+    for (const std::string& route : routes) {
+      const auto command = metadata::decode_command(from_base64(route).value_or(""));
+      if (!command) continue;
+      if (const auto* declare = std::get_if<metadata::DeclareExchange>(&*command))
+        vacancy.routes.put_exchange(declare->def, std::nullopt);
+      if (const auto* bind = std::get_if<metadata::Bind>(&*command)) vacancy.routes.bind(bind->def);
+    }
   }
 }
 
@@ -111,7 +153,7 @@ std::shared_ptr<QueueEndpoint> Vacancies::find(metadata::QueueUid uid) {
 }
 
 std::vector<std::shared_ptr<QueueEndpoint>> Vacancies::targets_of(
-    std::string_view vhost, std::string_view exchange, std::string_view routing_key,
+    std::string_view vhost, const RoutedParts& message,
     const std::vector<metadata::QueueUid>& uids) {
   std::vector<std::shared_ptr<QueueEndpoint>> targets;
   targets.reserve(uids.size());
@@ -119,13 +161,21 @@ std::vector<std::shared_ptr<QueueEndpoint>> Vacancies::targets_of(
     if (auto queue = broker_.queues().endpoint(uid); queue && !metadata::is_remainder(queue->def()))
       targets.push_back(std::move(queue));
   update();
-  for (const auto& [parameter, vacancy] : vacancies_) {
+  for (auto& [parameter, vacancy] : vacancies_) {
     if (!is_open(vacancy) || vacancy.endpoint->def().vhost != vhost) continue;
     const metadata::QueueDef* const successor = successor_of(vacancy);
     if (successor != nullptr && std::ranges::count(uids, successor->uid) != 0) continue;
-    if (exchange.empty() ? routing_key == vacancy.endpoint->def().name
-                         : enters_any_of(broker_, vhost, exchange, vacancy.sources))
-      targets.push_back(vacancy.endpoint);
+    std::vector<metadata::QueueUid> matches;
+    const auto route_from = [&, &routes = vacancy.routes](std::string_view exchange) {
+      routes.route(exchange, message.routing_key, message.extra_keys, message.headers, matches,
+                   message.properties, routing::Hold::none, message.topic);
+    };
+    route_from(message.exchange);
+    if (const auto* first = broker_.catalogue().find_exchange(vhost, message.exchange);
+        first != nullptr && uids.empty())
+      if (const auto alternate = effective_alternate_exchange(*first, broker_.policies_for(*first)))
+        route_from(*alternate);
+    if (!matches.empty()) targets.push_back(vacancy.endpoint);
   }
   return targets;
 }

@@ -5,21 +5,29 @@
 
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "cluster/metadata/catalogue.h"
-#include "node/broker/deletion/route_sources.h"
+#include "node/broker/routing/vhost_router.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
+
+/// The parts of a message that VhostRouter::route() looks at.
+struct RoutedParts {
+  std::string_view exchange, routing_key;
+  std::span<const std::string_view> extra_keys;
+  std::string_view headers, properties, topic;
+};
 
 /// Owner: the broker's thread.
 class Vacancies {
  public:
   /// The command that opens the vacancy. It takes effect when the queue is deleted.
-  static metadata::Command record(const Broker& broker, const metadata::QueueDef& def);
+  static metadata::Command record(Broker& broker, const metadata::QueueDef& def);
 
   explicit Vacancies(Broker& broker) : broker_(broker) {}
 
@@ -27,9 +35,9 @@ class Vacancies {
   /// Returns null if the queue has left no vacancy.
   std::shared_ptr<QueueEndpoint> find(metadata::QueueUid uid);
   /// Returns the targets of a dead letter or a due message that was routed to these queues. They
-  /// include each vacancy that the exchange may have led to, unless its successor is among them.
+  /// include each vacancy whose former bindings match it, unless its successor is among them.
   std::vector<std::shared_ptr<QueueEndpoint>> targets_of(
-      std::string_view vhost, std::string_view exchange, std::string_view routing_key,
+      std::string_view vhost, const RoutedParts& message,
       const std::vector<metadata::QueueUid>& uids);
   /// Ends the vacancies that are filled or too old. Call periodically.
   void tick();
@@ -37,8 +45,8 @@ class Vacancies {
  private:
   struct Vacancy {
     std::shared_ptr<QueueEndpoint> endpoint;  ///< null if the parameter is malformed
-    ExchangeNames sources{};
-    Millis ends_at{0};  ///< wall time
+    routing::VhostRouter routes;              ///< has only the routes that led to the queue
+    Millis ends_at{0};                        ///< wall time
   };
 
   /// Brings vacancies_ in line with the catalogue.
