@@ -233,7 +233,8 @@ Position Ledger::deliverable_end(const Run& run, unsigned level) const {
 void Ledger::replace_marks(const DeliveryMarks& marks) {
   const DeliveryMarks& before = marks_.latest();
   const bool only_rises = marks.higher.empty() && before.higher.empty() && marks.all >= before.all &&
-                          marks.had_consumer == before.had_consumer && marks.roster == before.roster;
+                          marks.had_consumer == before.had_consumer && marks.was_kept == before.was_kept &&
+                          marks.roster == before.roster;
   marks_.replace(append_record(only_rises ? codec::encode_watermark(marks.all) : codec::encode_marks(marks), {}, nullptr), marks);
 }
 

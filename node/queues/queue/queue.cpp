@@ -211,7 +211,9 @@ void Queue::request(HolderId holder, const LeaderRequest& request, const OnReply
       const bool had_consumer = state.had_consumer;
       state.had_consumer = false;  // so that the end of this consumer does not end the queue
       dispatcher_.detach_consumer(holder, true);
-      dispatcher_.lifetime().consumer_count() == 0 ? state.forget_consumer() : void(state.had_consumer = had_consumer);
+      // After a takeover, the count includes the cancelled consumer, which was expected back.
+      const bool was_last = had_consumer ? dispatcher_.lifetime().consumer_count() == 0 : dispatcher_.consumers().empty();
+      was_last ? state.forget_consumer() : void(state.had_consumer = had_consumer);
     });
   if (done) done(over() ? LeaderReply{over_} : reply);
 }

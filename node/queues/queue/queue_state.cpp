@@ -160,15 +160,17 @@ void QueueState::log_had_consumer() {
 /// The record precedes all later messages in the log, so it is stored before they are confirmed.
 void QueueState::forget_consumer() {
   had_consumer = false;
-  if (!ledger.marks().latest().had_consumer || ledger.failed() || !logs_marks()) return;
+  if (ledger.failed() || !logs_marks()) return;
   DeliveryMarks marks = ledger.marks().latest();
   marks.had_consumer = false;
-  ledger.replace_marks(marks);
+  marks.was_kept |= host.has_lasting_transfers();
+  if (marks != ledger.marks().latest()) ledger.replace_marks(marks);
 }
 
 bool QueueState::accepts_former_consumers() const {
-  return !auto_delete || !settings->dead_letter_exchange || !logs_marks() ||
-         ledger.marks().latest().had_consumer;
+  const DeliveryMarks& marks = ledger.marks().latest();
+  return !auto_delete || !logs_marks() || marks.had_consumer ||
+         (!marks.was_kept && !settings->dead_letter_exchange);
 }
 
 LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> records,

@@ -136,8 +136,8 @@ struct QueueState {
   void log_had_consumer();
   /// Makes an auto-delete queue last as if it had never had a consumer, also under later leaders.
   void forget_consumer();
-  /// Whether a node's report of a former consumer counts. The nodes do not learn that a queue with
-  /// dead letters has forgotten its consumer, so the log decides for such a queue.
+  /// Whether a node's report of a former consumer counts. The nodes do not learn that a queue has
+  /// forgotten its consumer, so the log decides for a queue that may have done so.
   bool accepts_former_consumers() const;
   QueueHistory& history() {
     if (!kept_history) [[unlikely]] {

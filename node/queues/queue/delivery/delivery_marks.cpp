@@ -63,6 +63,7 @@ void AppendedMarks::replace(LogIndex index, const DeliveryMarks& marks) {
   raise(index, DeliveryMarks::kAll, marks.all);
   for (const auto& [scope, position] : marks.higher) raise(index, scope, position);
   latest_.had_consumer = marks.had_consumer;
+  latest_.was_kept = marks.was_kept;
   latest_.roster = marks.roster;
 }
 
