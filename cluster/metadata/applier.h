@@ -88,6 +88,8 @@ class Applier {
   using Queues = decltype(Vhost::queues);
   /// The queue of that name, if there is one, without what refers to it.
   void erase_messages(Queues& queues, const std::string& name);
+  /// Requires: the queue exists.
+  Result<void> delete_queue(Vhost& vhost, const DeleteQueue& command);
   void add_queue(Queues& queues, QueueDef def);
   void put_member(const MemberDef& def);
   void erase_member(std::uint64_t id);

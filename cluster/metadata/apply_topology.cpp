@@ -110,7 +110,9 @@ QueueDef remainder_of(const Vhost& vhost, QueueDef queue, const FieldTable& argu
   do queue.name = fmt::format("{}{}-{}", kRemainderPrefix, number++, former);
   while (vhost.queues.contains(queue.name));
   for (const auto& [name, value] : arguments) queue.arguments.set(name, value);
-  queue.auto_delete = false;
+  queue.durable = queue.outlasts_clients();
+  queue.exclusive = queue.auto_delete = false;
+  queue.owner_connection = 0;
   queue.former = {};
   ++queue.revision;
   return queue;
@@ -350,13 +352,16 @@ Result<void> Applier::operator()(const DeleteQueue& command) {
   const auto at = (*vhost)->queues.find(command.name);
   if (at == (*vhost)->queues.end() || at->second->own || (command.uid != 0 && at->second->uid != command.uid))
     return no_queue(command.name, command.vhost);
+  return delete_queue(**vhost, command);
+}
+
+Result<void> Applier::delete_queue(Vhost& vhost, const DeleteQueue& command) {
   if (auto ok = check_table("queue", command.name, command.remainder); !ok) return ok;
-  const SharedQueueDef deleted = at->second;
+  const SharedQueueDef deleted = vhost.queues.find(command.name)->second;
   std::deque<std::string> sources;
-  erase_queue(**vhost, command.name, sources);
-  if (!command.remainder.empty() && deleted->moves())
-    add_queue((*vhost)->queues, remainder_of(**vhost, *deleted, command.remainder));
-  sweep_auto_delete(**vhost, std::move(sources));
+  erase_queue(vhost, command.name, sources);
+  if (!command.remainder.empty()) add_queue(vhost.queues, remainder_of(vhost, *deleted, command.remainder));
+  if (!deleted->own) sweep_auto_delete(vhost, std::move(sources));
   return {};
 }
 

@@ -44,7 +44,7 @@ struct DeclareQueue { QueueDef def; };
 struct DeleteQueue {
   std::string vhost, name;
   QueueUid uid{0};  ///< 0 = whichever
-  /// Unless this is empty, a replicated queue stays as a remainder (remainder.h), which gets these arguments too.
+  /// Unless this is empty, the queue stays as a remainder (remainder.h), which gets these arguments too.
   /// Requires: the feature flag `lasting_transfers`.
   FieldTable remainder{};
 };

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "cluster/metadata/applier.h"
 #include "cluster/metadata/hash_exchange.h"
+#include "cluster/metadata/remainder.h"
 #include "cluster/metadata/sweep.h"
 
 namespace warren::metadata {
@@ -28,7 +29,8 @@ Result<void> Applier::own(const DeclareQueue& command) {
   const QueueDef& def = command.def;
   // The queue of a clean MQTT session is listed as durable, although it ends with its connection.
   const bool lasts = def.durable && !def.name.starts_with("mqtt-subscription-");
-  if (!def.exclusive || lasts || def.moves() || def.uid < kOwnUids) return needs_agreement();
+  if (!(def.exclusive || is_remainder(def)) || lasts || def.moves() || def.uid < kOwnUids)
+    return needs_agreement();
   if (const QueueDef* there = c_.find_queue(def.vhost, def.name)) {
     if (there->uid == def.uid) return {};
     return make_error(Errc::already_exists,
@@ -54,9 +56,7 @@ Result<void> Applier::own(const DeleteQueue& command) {
   const QueueDef* queue = c_.find_queue(command.vhost, command.name);
   if (queue == nullptr || !queue->own || (command.uid != 0 && queue->uid != command.uid))
     return needs_agreement();
-  std::deque<std::string> sources;  // no source exchange is auto-deleted here
-  erase_queue(*find_vhost(command.vhost), command.name, sources);
-  return {};
+  return delete_queue(*find_vhost(command.vhost), command);
 }
 
 Result<Applied> NodeLocalQueues::apply(const Command& command, Allowance allowance) {

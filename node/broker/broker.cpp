@@ -145,13 +145,16 @@ void Broker::apply_rest(std::shared_ptr<std::vector<metadata::Command>> all, std
 
 void Broker::propose(std::vector<metadata::Command> commands, std::function<void(std::vector<Result<void>>)> done,
                      const Requester& requester) {
-  RecentRejections& rejections = queue_deleter_.rejections();
-  const auto sources = rejections.threatened_by(commands);
-  if (sources.empty()) return env_.propose(std::move(commands), std::move(done), requester);
-  rejections.await_routing(sources, [this, commands, done, requester, since = steady_ms()] {
-    if (!has_gone_after_delay(requester, steady_ms() - since)) return env_.propose(commands, done, requester);
-    done(std::vector<Result<void>>(commands.size(), make_error(Errc::timeout, "the caller has left before the change was proposed")));
-  });
+  const auto removals = std::ranges::count_if(commands, DebtInquiries::removes_route);
+  if (removals == 0 || !has_lasting_transfers()) return env_.propose(std::move(commands), std::move(done), requester);
+  const auto all = std::make_shared<const std::vector<metadata::Command>>(std::move(commands));
+  const auto go_on = [this, all, done, requester, since = steady_ms(), left = std::make_shared<std::ptrdiff_t>(removals)](std::uint64_t) {
+    if (--*left != 0) return;
+    if (!has_gone_after_delay(requester, steady_ms() - since)) return env_.propose(*all, done, requester);
+    done(std::vector<Result<void>>(all->size(), make_error(Errc::timeout, "the caller has left before the change was proposed")));
+  };
+  for (const metadata::Command& command : *all)
+    if (DebtInquiries::removes_route(command)) queue_deleter_.inquiries().ask(command, go_on);
 }
 
 // ---- look-up ------------------------------------------------------------------------------------
@@ -239,18 +242,8 @@ std::uint64_t BrokerEnv::random_below(std::uint64_t bound) {
 // ---- deleting queues, alarms --------------------------------------------------------------------
 
 void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition, QueueDeleter::Done done) {
-  const auto& def = queue->def();
-  flow_.fan_outs().complete(def.uid);
-  if (condition.any()) {
-    const pipe::MemberId home = def.moves() ? queues_.leader_of(def.uid) : def.home;
-    if (home == 0 || home == options_.self) return queue_deleter_.end_if(def.uid, condition, std::move(done));
-    const auto answered = [this, queue, condition, done](const QueueDeletion& end) {
-      if (end.refused != QueueError::home_down || !queue->def().moves()) return done(end);
-      queue_deleter_.end_if(queue->def().uid, condition, done);  // waits for the next leader
-    };
-    if (pipes_.end_queue(home, def.uid, condition, answered)) return;
-  }
-  propose_deletion(*this, queue, condition, std::move(done));
+  flow_.fan_outs().complete(queue->def().uid);
+  delete_with_debts(*this, queue, condition, std::move(done));
 }
 
 void Broker::alarms_changed() {
@@ -288,7 +281,8 @@ std::vector<std::uint64_t> Broker::member_ids() const {
   return ids;
 }
 
-bool Broker::has_lasting_transfers() const { return catalogue_.has_flag(Feature::lasting_transfers); }
+bool has_lasting_transfers(const Broker& broker) { return broker.catalogue().has_flag(Feature::lasting_transfers); }
+bool Broker::has_lasting_transfers() const { return broker::has_lasting_transfers(*this); }
 
 bool Broker::has_fair_delivery_limit() const { return catalogue_.has_flag(Feature::fair_delivery_limit); }
 
@@ -305,6 +299,7 @@ void Broker::tick() {
   clients_.rooms().tick();
   holding_.declare_missing_queues();
   if (!booting_) queue_deleter_.vacancies().tick();
+  queue_deleter_.inquiries().tick();
   clients_.quotas().on_time();
   alarms_.holds().tick();
   clients_.owners().peer_queues.tick();

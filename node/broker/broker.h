@@ -120,6 +120,8 @@ struct VhostRuntime : std::enable_shared_from_this<VhostRuntime> {
   std::shared_ptr<ExchangeCounts> exchange_counts(std::string_view name);
 };
 
+/// Whether the feature flag `lasting_transfers` is enabled.
+bool has_lasting_transfers(const Broker& broker);
 bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def);
 
 /// Owner: one thread. Sessions and queues call in; nothing here blocks.
@@ -303,6 +305,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) override;
   void size_changed(metadata::QueueUid uid) override;
   std::shared_ptr<QueueEndpoint> find_vacancy(metadata::QueueUid uid) override { return queue_deleter_.vacancies().find(uid); }
+  void may_owe(metadata::QueueUid uid) override { queue_deleter_.inquiries().note_debtor(uid); }
+  void takes_over(metadata::QueueUid uid) override { queue_deleter_.debts().on_takeover(uid); }
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
   PublishDigest digest_of(const MessageView& message, PublisherTraits traits) const override {
@@ -317,6 +321,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void when_judged(metadata::QueueUid uid, std::function<void()> done) override { queue_deleter_.when_gone(uid, std::move(done)); }
   void await_letters(metadata::QueueUid uid, QueueDebts::Done done) override { queue_deleter_.debts().wait(uid, std::move(done)); }
   bool expect_deletion(metadata::QueueUid uid) override { return queue_deleter_.debts().expect_deletion(uid); }
+  void count_debts(std::string_view removal, std::function<void(std::uint64_t)> done) override;
   void end_queue(metadata::QueueUid uid, DeleteIf condition,
                  std::function<void(const QueueDeletion&)> done) override {
     queue_deleter_.end_if(uid, condition, std::move(done));

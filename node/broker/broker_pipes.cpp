@@ -50,6 +50,11 @@ bool Broker::on_usage(pipe::MemberId member, std::string_view report) {
   return clients_.quotas().usage().receive(member, report);
 }
 
+void Broker::count_debts(std::string_view removal, std::function<void(std::uint64_t)> done) {
+  const auto command = metadata::decode_command(removal);
+  command ? queue_deleter_.inquiries().answer(*command, std::move(done)) : done(0);
+}
+
 pipe::DeliveryLimits Broker::delivery_limits() const {
   constexpr std::uint64_t kLinkLeast = 2 << 20;
   const std::uint64_t link = memory_share(MemoryUse::deliveries, memory_.budget()) / 8;

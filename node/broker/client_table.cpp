@@ -104,7 +104,7 @@ void ClientTable::exclusive_queue_added(const metadata::QueueDef& def) {
   if (const Client* owner = find(def.owner_connection); owner != nullptr && !owner->over())
     exclusive_[def.owner_connection].insert(def.uid);
   else
-    broker_.queue_deleter().end({def.uid});
+    broker_.queue_deleter().end(def.uid);
 }
 
 void ClientTable::exclusive_queue_deleted(const metadata::QueueDef& def) {

@@ -191,8 +191,6 @@ void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, s
   const auto flush = [&] {
     if (queue != nullptr && how == Settle::ack)
       caller_.count_delivery(queue->def().type, &MessageCounts::ack, run.size());
-    if (queue != nullptr && how != Settle::ack)
-      caller_.broker().queue_deleter().rejections().note(queue->def().uid);
     if (queue != nullptr)
       settle_in(*queue, holder, {run.data(), run.size()},
                 is_recalled(caller_, *queue, how) ? Settle::recalled : how, headers,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/plumbing/probe.h"
+#include "cluster/metadata/remainder.h"
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/deletion/plain_deletion.h"
@@ -275,7 +276,9 @@ bool Topology::wait_for_leaders_verdict(QueueEndpoint& existing, const QueueDecl
   };
   existing.ask_depth([&broker, uid = def.uid, alive, done, again](const Asked<QueueDepth>& depth) {
     if (alive.expired()) return;
-    if (depth.error != QueueError::none) return broker.env().catch_up(again);
+    const metadata::QueueDef* const listed = broker.catalogue().find_queue(uid);
+    if (depth.error != QueueError::none || listed == nullptr || metadata::is_remainder(*listed))
+      return broker.env().catch_up(again);
     // A hold may have ended the wait. The queue then stays only if it hears of the declaration now.
     if (const auto declared = broker.queues().endpoint(uid)) declared->touched();
     ++broker.totals.queues_redeclared;

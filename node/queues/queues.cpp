@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/metadata/remainder.h"
 #include "node/queues/handover/homed_queue.h"
 #include "node/queues/queue/alteration/redefinition.h"
 #include "node/queues/queue/queue.h"
@@ -88,7 +89,8 @@ void Queues::put(const metadata::SharedQueueDef& kept) {
     faults_.guard(def.uid, [&, settings = links_.owner.settings_for(def)] {
       Redefinition::apply(*known, kept, settings);
     });
-  if (groups_.contains(def.uid)) {
+  if (const auto replicated = group(def.uid)) {
+    if (metadata::is_remainder(def)) replicated->dismiss_consumers();
     if (const auto queue = served(def.uid)) {
       if (def.type == metadata::QueueType::stream)
         queue->apply_settings(links_.owner.settings_for(def));

@@ -209,6 +209,7 @@ class Queues final : public QueueHost,
   PublishDigest digest_of(const MessageView& message, PublisherTraits traits) const override {
     return links_.owner.digest_of(message, traits);
   }
+  void may_owe(metadata::QueueUid uid) override { links_.owner.may_owe(uid); }
   void want_delete(QueueEndpoint& queue, std::string_view) override {
     links_.owner.unused(queue.def().uid);
   }

@@ -137,6 +137,8 @@ std::shared_ptr<ServedQueue> Queues::make_led_queue(metadata::QueueUid uid, std:
   served_.emplace(uid, queue);
   figures_changed(uid);
   links_.stores.attach_queue(uid, queue);
+  may_owe(uid);
+  links_.owner.takes_over(uid);
   return queue;
 }
 

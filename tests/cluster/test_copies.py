@@ -400,6 +400,9 @@ def test_D7_a_queue_without_a_majority_is_explained_and_can_be_deleted(bed):
     with closes(541, f"these of its nodes are down or inaccessible: 'rabbit@{other}'$"):
         bed.channel("n1").basic_get("q")
     bed.channel("n1", socket_timeout=30).queue_delete("q")
+    remainder, = bed.rows("n1", "list_queues", "name")
+    shows(remainder["name"], r"^amq\.deleted-\d+-q$")
+    bed.ctl("n1", "delete_queue", remainder["name"])
     eq(bed.rows("n1", "list_queues", "name"), [])
     bed.start(other)
     bed.channel(other).queue_declare("q", durable=True, arguments=two)

@@ -1,8 +1,11 @@
 """The messages that a queue owes another one arrive, although queues are deleted or unavailable."""
 
+import time
+
 from harness import case, check, closes, eq, until
 from test_backup import backup
 from test_out_of_service import fail
+from test_slow_discs import slow_down
 from traffic import PERSISTENT
 
 TO_TARGET = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "target"}
@@ -107,3 +110,110 @@ def test_the_successor_of_a_failed_queue_gets_its_dead_letters_after_a_restart(b
     channel.queue_declare("target", durable=True)
     channel.queue_bind("target", "dead")
     await_lengths(bed, {"source": 0, "audit": 2, "target": 2})
+
+
+@case(1, weight=4, oracle=False, steady=False)
+def test_only_the_letters_for_a_failed_queue_wait_for_its_successor(bed):
+    channel = bed.channel("n1", confirm=True)
+    for name in ("source", "target", "audit"):
+        channel.queue_declare(name, durable=True, arguments={"x-dead-letter-exchange": "amq.topic"})
+    for name, key in (("source", "#"), ("target", "orders.*"), ("audit", "#")):
+        channel.queue_bind(name, "amq.fanout" if name == "source" else "amq.topic", key)
+    fail(bed, "n1", "target")
+    bed.ctl("n1", "delete_queue", "target")
+    bed.await_log("n1", "global parameter 'warren_state_vacancy_")
+    for key in ("orders.new", "bills.new", "bills.paid"):
+        channel.basic_publish("amq.fanout", key, key, PERSISTENT)
+        channel.basic_reject(channel.basic_get("source")[0].delivery_tag, requeue=False)
+    await_lengths(bed, {"source": 1, "audit": 3})
+
+
+@case(3, start=False, joined=False, oracle=False, weight=10)
+def test_the_deletion_of_an_exchange_follows_a_rejection_through_another_node(bed):
+    bed.start("n1", "n2", "n3", env=bed.slow_disc())
+    for name in ("n2", "n3"):
+        bed.join(name, "n1")
+    worker, operator = bed.channel("n2", confirm=True), bed.channel("n3")
+    operator.exchange_declare("dead", "fanout", durable=True)
+    operator.queue_declare("target", durable=True)
+    operator.queue_bind("target", "dead")
+    bed.channel("n1").queue_declare("source", durable=True, arguments={
+        "x-dead-letter-exchange": "dead", "x-dead-letter-strategy": "at-least-once"})
+    bed.await_copies("n1")
+    for _ in range(200):
+        worker.basic_publish("", "source", "job", PERSISTENT)
+        tag = worker.basic_get("source")[0].delivery_tag
+    slow_down(bed, 100, "n1", "n2", "n3")
+    worker.basic_nack(tag, multiple=True, requeue=False)
+    worker.queue_declare("source", passive=True)
+    operator.exchange_delete("dead")
+    slow_down(bed, 0, "n1", "n2", "n3")
+    await_lengths(bed, {"source": 0, "target": 200})
+
+
+def refuse_letters(bed):
+    """The target lacks the discs for a confirm until the policy is cleared."""
+    bed.channel("n3").queue_declare("target", durable=True)
+    bed.ctl("n1", "set_policy", "discs", "^target$", '{"min-confirm-discs": 5}')
+
+
+@case(weight=5, oracle=False, steady=False)
+def test_the_letters_that_wait_on_another_node_count_as_messages_of_their_target(bed):
+    refuse_letters(bed)
+    channel = bed.channel("n1", confirm=True)
+    channel.queue_declare("source", durable=True, arguments=TO_TARGET)
+    reject(channel, "a", "b")
+    channel.queue_declare("source", passive=True)
+    with closes(406, "not empty"):
+        bed.channel("n2").queue_delete("target", if_empty=True)
+    eq(bed.channel("n2").queue_delete("target").method.message_count, 2)
+
+
+@case(weight=6, oracle=False, steady=False, table={"sent": True, "discarded": False})
+def test_the_remainder_of_a_reply_queue_is(bed, is_sent):
+    refuse_letters(bed)
+    channel = bed.channel("n1", confirm=True)
+    arguments = {**TO_TARGET, "x-dead-letter-strategy": "at-least-once"}
+    queue = channel.queue_declare("", exclusive=True, arguments=arguments).method.queue
+    channel.basic_publish("", queue, "reply")
+    channel.basic_reject(channel.basic_get(queue)[0].delivery_tag, requeue=False)
+    channel.connection.close()
+    name, = set(lengths(bed, "n2")) - {"target"}
+    check(name.startswith("amq.deleted-"), name)
+    if not is_sent:
+        eq(bed.channel("n2").queue_delete(name).method.message_count, 1)
+    bed.ctl("n1", "clear_policy", "discs")
+    await_lengths(bed, {"target": 1 if is_sent else 0})
+
+
+@case(weight=15, oracle=False, steady=False)
+def test_a_queue_that_is_deleted_without_a_leader_sends_its_letters_when_it_has_one(bed):
+    refuse_letters(bed)
+    channel = bed.channel("n2", confirm=True)
+    channel.queue_declare("source", durable=True, arguments={**TO_TARGET, "x-replicas": 1})
+    reject(channel, "a", "b")
+    channel.basic_publish("", "source", "ready", PERSISTENT)
+    bed["n2"].kill()
+    bed.channel("n1").queue_delete("source")
+    bed.ctl("n1", "clear_policy", "discs")
+    bed.start("n2")
+    await_lengths(bed, {"target": 2})
+
+
+@case(weight=30, oracle=False, table={"lost_permission": False, "cancel_on_failover": True})
+def test_a_kept_auto_delete_queue_outlasts_a_later_failover(bed, by_failover):
+    def move_to(host):
+        bed.ctl("n1", "transfer_leadership", "orders", bed[host].node, tool="rabbitmq-queues")
+
+    bed.channel("n1").queue_declare("orders", durable=True, auto_delete=True)
+    bed.await_copies("n1")
+    worker, former = bed.channel("n2"), bed.channel("n3")
+    worker.basic_consume("orders", lambda *_: None, arguments={"x-cancel-on-ha-failover": by_failover})
+    former.basic_cancel(former.basic_consume("orders", lambda *_: None))
+    bed.channel("n1", confirm=True).basic_publish("", "orders", "order", PERSISTENT)
+    move_to("n2") if by_failover else bed.ctl("n1", "set_permissions", "guest", ".*", ".*", "^$")
+    until(lambda: worker.connection.process_data_events(0.1) or not worker.consumer_tags, "the cancel")
+    worker.connection.close()
+    move_to("n3")
+    time.sleep(12)  # The queue waits for 10 s for its consumers.
+    eq(lengths(bed), {"orders": 1})

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 
 namespace warren::broker {
@@ -18,7 +19,7 @@ constexpr WorkUnits kEndQuestionCost = 2 * kMicrosecondOfWork;
 
 bool AwaitedEnds::is_worth_awaiting(Broker& broker, metadata::QueueUid uid) {
   const metadata::QueueDef* const def = broker.catalogue().find_queue(uid);
-  if (def == nullptr || !def->auto_delete) return false;
+  if (def == nullptr || (!def->auto_delete && !metadata::is_remainder(*def))) return false;
   if (broker.queues().served(uid)) {
     const QueueDeleter& deleter = broker.queue_deleter();
     return deleter.state(uid) == QueueDeleter::State::closed || deleter.judges(uid);
@@ -76,24 +77,35 @@ void AwaitedEnds::review() {
   debts_.review(broker_.steady_ms());
 }
 
-/// The leader answers a question for the depth when it has decided about the queue. The question
-/// follows the release of the consumer through the same pipe.
 void AwaitedEnds::ask(metadata::QueueUid uid) {
   broker_.work().budget().pay(kEndQuestionCost);
   if (!is_worth_awaiting(broker_, uid)) return unasked_.empty() ? void() : review_soon();
   asked_.insert(uid);
-  const auto answered = [weak = weak_from_this(), uid] {
+  await_one(broker_, uid, [weak = weak_from_this(), uid] {
     if (const auto self = weak.lock(); self && self->asked_.erase(uid) != 0) self->review_soon();
-  };
-  if (broker_.queues().served(uid)) return broker_.queue_deleter().when_gone(uid, answered);
-  broker_.queues().endpoint(uid)->ask_depth(
-      [&broker = broker_, weak = weak_from_this(), uid, answered](const Asked<QueueDepth>& depth) {
-        if (weak.expired()) return;
-        // This node may not have applied the deletion yet.
-        const metadata::QueueDef* const def = broker.catalogue().find_queue(uid);
-        if (depth.error != QueueError::gone || def == nullptr || def->own) return answered();
-        broker.env().catch_up([answered](bool) { answered(); });
-      });
+  });
+}
+
+/// The leader answers a question for the depth when it has decided about the queue. The question
+/// follows the release of the consumer through the same pipe.
+void AwaitedEnds::await_one(Broker& broker, metadata::QueueUid uid, std::function<void()> done) {
+  if (broker.queues().served(uid))
+    return broker.queue_deleter().when_gone(uid, [&broker, uid, done = std::move(done)] {
+      const metadata::QueueDef* const def = broker.catalogue().find_queue(uid);
+      const bool has_moved =
+          def != nullptr && metadata::is_remainder(*def) && !broker.queues().served(uid);
+      has_moved ? await_one(broker, uid, done) : done();
+    });
+  const auto queue = broker.queues().endpoint(uid);
+  if (!queue || !queue->reachable()) return done();
+  queue->ask_depth([&broker, uid, done = std::move(done)](const Asked<QueueDepth>& depth) {
+    if (depth.error == QueueError::none && broker.queues().served(uid))
+      return await_one(broker, uid, done);
+    // This node may not have applied the deletion yet.
+    const metadata::QueueDef* const def = broker.catalogue().find_queue(uid);
+    if (depth.error != QueueError::gone || def == nullptr || def->own) return done();
+    broker.env().catch_up([done](bool) { done(); });
+  });
 }
 
 }  // namespace warren::broker

@@ -22,6 +22,8 @@ class AwaitedEnds : public std::enable_shared_from_this<AwaitedEnds> {
   /// False if this node can tell at once that the departure of a consumer does not end the queue,
   /// or that it has done so already.
   static bool is_worth_awaiting(Broker& broker, metadata::QueueUid uid);
+  /// Calls `done` when one auto-delete queue or remainder is gone, or is known to stay.
+  static void await_one(Broker& broker, metadata::QueueUid uid, std::function<void()> done);
 
   /// `on_over` is called once, before the callbacks of then(). It may destroy this object.
   AwaitedEnds(Broker& broker, Debts::Done on_over);

@@ -3,14 +3,34 @@
 #include <string>
 #include <utility>
 
-#include "base/feature_list.h"
 #include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
+#include "node/broker/deletion/awaited_ends.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/queues/atomic_commit.h"
 
 namespace warren::broker {
 namespace {
+
+pipe::MemberId serving_member(const Broker& broker, const metadata::QueueDef& def) {
+  const pipe::MemberId home = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
+  return home == broker.options().self ? 0 : home;
+}
+
+/// Asks the node that serves the queue whether its deletion must leave a remainder. Without the
+/// feature flag, that node waits for the debts instead. Errors: home_down (the queue has moved).
+void ask_for_debts(Broker& broker, const metadata::QueueDef& def,
+                   std::function<void(Asked<bool>)> done) {
+  const bool may_remain = has_lasting_transfers(broker);
+  if (const pipe::MemberId home = serving_member(broker, def); home != 0)
+    return broker.pipes().remote(def, home)->await_letters(
+        may_remain ? pipe::Question::deletion : pipe::Question::letters_sent, std::move(done));
+  QueueDebts& debts = broker.queue_deleter().debts();
+  if (may_remain && broker.queues().served(def.uid)) return done({debts.expect_deletion(def.uid)});
+  debts.wait(def.uid, [done = std::move(done)](bool is_served) {
+    done({false, is_served ? QueueError::none : QueueError::home_down});
+  });
+}
 
 /// Each step passes a copy to the next one.
 struct PlainDeletion {
@@ -19,7 +39,7 @@ struct PlainDeletion {
   DeleteIf condition;
   QueueDeleter::Done done;
   std::string name{queue->def().name};
-  int leaders_left{3};  ///< the further leaders whose dead letters are awaited
+  int leaders_left{3};  ///< the further leaders that are asked for the debts
 
   void start() const {
     queue->ask_depth([self = *this](const Asked<QueueDepth>& depth) { self.on_depth(depth); });
@@ -56,15 +76,21 @@ struct PlainDeletion {
             self.propose(0, false);
           },
           condition.requester);
-    if (depth.error == QueueError::home_down ||
-        (!AtomicCommit::takes_part(def) && !may_await_letters(broker, def.uid)))
+    if (depth.error == QueueError::home_down) return propose(messages, may_owe_unseen());
+    if (!AtomicCommit::takes_part(def) && !may_await_letters(broker, def.uid))
       return propose(messages, false);
-    await_letters(broker, def, true, [self = *this, messages](Asked<bool> remains) mutable {
+    ask_for_debts(broker, def, [self = *this, messages](Asked<bool> remains) mutable {
       if (self.condition.requester.has_gone()) return self.done({QueueError::expired, {}, 0});
-      if (remains.error != QueueError::home_down || !self.is_listed() || self.leaders_left-- == 0)
+      if (remains.error != QueueError::home_down || !self.is_listed())
         return self.propose(messages, remains.value);
-      self.start();
+      self.leaders_left-- == 0 ? self.propose(messages, self.may_owe_unseen()) : self.start();
     });
+  }
+
+  /// Only a leader can tell that a queue owes nothing.
+  bool may_owe_unseen() const {
+    return has_lasting_transfers(broker) && AtomicCommit::takes_part(queue->def()) &&
+           !metadata::is_remainder(queue->def());
   }
 
   void propose(std::uint64_t messages, bool leaves_remainder) const {
@@ -75,8 +101,11 @@ struct PlainDeletion {
       const bool was_gone = !result && result.error().code == Errc::not_found;
       done({QueueError::none, was_gone ? Result<void>{} : result, messages});
     };
-    broker.apply(broker.queue_deleter().debts().deletion_of(def, leaves_remainder), answer,
-                 condition.requester);
+    QueueDebts& debts = broker.queue_deleter().debts();
+    if (const auto* listed = broker.catalogue().find_queue(def.uid);
+        listed != nullptr && !leaves_remainder)
+      debts.announce_deletion(*listed);
+    broker.apply(debts.deletion_of(def, leaves_remainder), answer, condition.requester);
   }
 };
 
@@ -92,25 +121,45 @@ bool may_await_letters(Broker& broker, metadata::QueueUid uid) {
   return obeyed_settings(broker, *def, broker.policies_for(*def)).dead_letter_exchange.has_value();
 }
 
-void await_letters(Broker& broker, const metadata::QueueDef& def, bool precedes_deletion,
-                   std::function<void(Asked<bool>)> done) {
-  const pipe::MemberId home = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
-  if (home != 0 && home != broker.options().self) {
-    const bool may_remain =
-        precedes_deletion && broker.catalogue().has_flag(Feature::lasting_transfers);
-    return broker.pipes().remote(def, home)->await_letters(
-        may_remain ? pipe::Question::deletion : pipe::Question::letters_sent, std::move(done));
-  }
-  QueueDebts& debts = broker.queue_deleter().debts();
-  debts.wait(def.uid,
-             [&debts, uid = def.uid, precedes_deletion, done = std::move(done)](bool is_served) {
-               if (!is_served) return done({false, QueueError::home_down});
-               done({precedes_deletion && debts.expect_deletion(uid)});
-             });
+void delete_with_debts(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,
+                       const DeleteIf& condition, QueueDeleter::Done done) {
+  const metadata::QueueDef& def = queue->def();
+  // The successor of a queue that is out of service gets the messages that wait for it.
+  if (!has_lasting_transfers(broker) || metadata::is_remainder(def) ||
+      broker.queues().faults().is_out_of_service(def.uid))
+    return begin_deletion(broker, queue, condition, std::move(done));
+  const auto go_on = [&broker, queue, condition, done = std::move(done)](std::uint64_t owed) {
+    // Another deletion may have come first.
+    if (metadata::is_remainder(queue->def())) return done({QueueError::gone, {}, 0});
+    if (condition.empty && owed != 0) return done({QueueError::not_empty, {}, owed});
+    begin_deletion(broker, queue, condition,
+                   [&broker, uid = queue->def().uid, owed, done](QueueDeletion end) {
+                     end.messages += owed;
+                     const metadata::QueueDef* const left = broker.catalogue().find_queue(uid);
+                     if (end.refused != QueueError::none || !end.result || left == nullptr ||
+                         !metadata::is_remainder(*left))
+                       return done(end);
+                     AwaitedEnds::await_one(broker, uid, [done, end] { done(end); });
+                   });
+  };
+  broker.queue_deleter().inquiries().ask(metadata::DeleteQueue{def.vhost, def.name, def.uid},
+                                         go_on);
 }
 
-void propose_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,
-                      const DeleteIf& condition, QueueDeleter::Done done) {
+void begin_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,
+                    const DeleteIf& condition, QueueDeleter::Done done) {
+  const metadata::QueueDef& def = queue->def();
+  // No other node can delete a node-local queue.
+  if (condition.any() || (def.own && metadata::is_remainder(def))) {
+    const pipe::MemberId home = serving_member(broker, def);
+    if (home == 0) return broker.queue_deleter().end_if(def.uid, condition, std::move(done));
+    const auto answered = [&broker, queue, condition, done](const QueueDeletion& end) {
+      if (end.refused != QueueError::home_down || !queue->def().moves()) return done(end);
+      // It waits for the next leader.
+      broker.queue_deleter().end_if(queue->def().uid, condition, done);
+    };
+    if (broker.pipes().end_queue(home, def.uid, condition, answered)) return;
+  }
   PlainDeletion{broker, queue, condition, std::move(done)}.start();
 }
 

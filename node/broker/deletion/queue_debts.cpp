@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "base/bound.h"
-#include "base/feature_list.h"
 #include "base/memory/memory_account.h"
 #include "base/turn/debts.h"
 #include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/publish_holds.h"
+#include "node/queues/atomic_commit.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
@@ -26,14 +26,12 @@ constexpr Debts::Kind kOwedDepartures{"messages that may be due", kLetterPatienc
 constexpr Debts::Kind kOwedLetters{"unsent dead letters", kLetterPatienceMs};
 constexpr Debts::Kind kOwedHeldLetters{"held dead letters", Debts::kEndless};
 
+/// A proposal that is delayed for longer has failed.
+constexpr Millis kAnnouncedDeletionMs = 60'000;
 constexpr int kLetterSyncs = 4;
 constexpr Millis kLetterReviewMs = 20;
 constexpr Bound<std::size_t> kWaitsPerTurn{"reviewed queue debts", 64, 1};
 constexpr std::uint64_t kLetterWaitBytes = 1'024;  // an estimate, with the request in `done`
-
-bool has_remainders(const Broker& broker) {
-  return broker.catalogue().has_flag(Feature::lasting_transfers);
-}
 
 /// No policy applies to a remainder, so its arguments take the place of the queue's policies.
 FieldTable remainder_arguments(const metadata::QueueDef& def, const QueueSettings& settings) {
@@ -65,8 +63,8 @@ class QueueDebts::Wait {
         done(std::move(done)),
         broker_(broker),
         cause_(cause),
-        may_remain_(has_remainders(broker)),
-        commits_end_(queue.lock()->next_position()),
+        may_remain_(has_lasting_transfers(broker)),
+        commits_end_(cause == Cause::routing ? 0 : queue.lock()->next_position()),
         charge_(broker.memory().account(MemoryUse::connections), kLetterWaitBytes) {
     debts_.add(kOwedSettlements, [this] { return settlements_; });
     debts_.add(may_remain_ ? kOwedMovingCommits : kOwedCommits, [this] { return commits_; });
@@ -117,7 +115,7 @@ class QueueDebts::Wait {
   void measure_first_phase(Queue& source, const OwedLetters& owed) {
     if (settlements_ != 0) {
       settlements_ = owed.settlements;
-      if (settlements_ != 0 || owed.may_be_due == 0) return;
+      if (settlements_ != 0 || owed.may_be_due == 0 || cause_ == Cause::routing) return;
       ServedContents::doubt_departures(source);
       needs_wake_ = true;
       departures_ = owed.may_be_due;
@@ -164,12 +162,14 @@ QueueDebts::~QueueDebts() = default;
 
 bool QueueDebts::owes_letters(metadata::QueueUid uid, Cause cause) const {
   const auto queue = broker_.queues().queue(uid);
-  if (!queue || queue->settings().is_remainder) return false;
+  if (!queue) return false;
   if (cause == Cause::unused && broker_.alarms().holds().held_letters(uid) != 0) return true;
-  if (ServedContents::owed_commits(*queue, queue->next_position(), !has_remainders(broker_)) != 0)
-    return true;
   const OwedLetters owed = ServedContents::owed_letters(*queue);
-  if (owed.settlements != 0 || owed.may_be_due != 0) return true;
+  if (owed.settlements != 0) return true;
+  if (cause != Cause::routing &&
+      (owed.may_be_due != 0 || ServedContents::owed_commits(*queue, queue->next_position(),
+                                                            !has_lasting_transfers(broker_)) != 0))
+    return true;
   if (!owed.span) return false;
   const auto stuck = stuck_.find(uid);
   return stuck == stuck_.end() || stuck->second.first != owed.span->first ||
@@ -208,7 +208,7 @@ void QueueDebts::review_some() {
     if (is_served && wait->has_given_up(kOwedLetters))
       if (const auto span = ServedContents::owed_letters(*queue).span)
         stuck_[wait->uid] = {span->first, span->end};
-    if (is_served && wait->has_given_up(kOwedDepartures) && !needs_remainder(wait->uid))
+    if (is_served && wait->has_given_up(kOwedDepartures) && !has_lasting_transfers(broker_))
       broker_.log().warning(LogArea::queue,
                             "the deletion of queue '{}' in vhost '{}' no longer waits for messages "
                             "that are due to become dead letters, because none of them has left",
@@ -219,17 +219,55 @@ void QueueDebts::review_some() {
   }
 }
 
+std::uint64_t QueueDebts::owed_to(metadata::QueueUid uid, metadata::QueueUid target,
+                                  bool with_unrouted) const {
+  const auto queue = broker_.queues().queue(uid);
+  if (!queue) return 0;
+  const std::uint64_t known = broker_.queues().dead_letters().owed(uid, target);
+  const OwedLetters owed = ServedContents::owed_letters(*queue);
+  const auto stuck = stuck_.find(uid);
+  if (!with_unrouted || !owed.span || stuck == stuck_.end() ||
+      stuck->second.first != owed.span->first)
+    return known;
+  return std::max(known, std::min(owed.dying, stuck->second.end - stuck->second.first));
+}
+
 bool QueueDebts::needs_remainder(metadata::QueueUid uid) const {
   const auto queue = broker_.queues().queue(uid);
-  return queue && queue->def().moves() && !queue->def().delays && has_remainders(broker_) &&
-         !queue->settings().is_remainder && ServedContents::owes_messages(*queue);
+  return queue && has_lasting_transfers(broker_) && !queue->def().delays &&
+         !queue->settings().is_remainder &&
+         (ServedContents::owes_messages(*queue) ||
+          ServedContents::owed_letters(*queue).may_be_due != 0);
 }
 
 bool QueueDebts::expect_deletion(metadata::QueueUid uid) {
-  const auto queue = broker_.queues().queue(uid);
-  if (queue && queue->def().moves() && !ServedContents::owes_messages(*queue))
-    ServedContents::expect_deletion(*queue);
-  return needs_remainder(uid);
+  if (needs_remainder(uid)) return true;
+  const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
+  if (def == nullptr || !AtomicCommit::takes_part(*def) || metadata::is_remainder(*def))
+    return false;
+  announced_[uid] = broker_.steady_ms();
+  if (const auto queue = broker_.queues().queue(uid)) ServedContents::expect_deletion(*queue);
+  return false;
+}
+
+void QueueDebts::announce_deletion(const metadata::QueueDef& def) {
+  if (!has_lasting_transfers(broker_) || !AtomicCommit::takes_part(def) ||
+      metadata::is_remainder(def))
+    return;
+  for (const std::uint64_t member : def.replicas)
+    if (member == broker_.options().self)
+      expect_deletion(def.uid);
+    else if (member != broker_.queues().leader_of(def.uid))
+      broker_.pipes().remote(def, member)->await_letters(pipe::Question::deletion, [](auto) {});
+}
+
+void QueueDebts::on_takeover(metadata::QueueUid uid) {
+  const auto announced = announced_.find(uid);
+  if (announced == announced_.end()) return;
+  if (broker_.steady_ms() - announced->second < kAnnouncedDeletionMs)
+    ServedContents::expect_deletion(*broker_.queues().queue(uid));
+  else
+    announced_.erase(announced);
 }
 
 metadata::DeleteQueue QueueDebts::deletion_of(const metadata::QueueDef& def,
@@ -242,8 +280,8 @@ metadata::DeleteQueue QueueDebts::deletion_of(const metadata::QueueDef& def,
 }
 
 void QueueDebts::on_remainder(const metadata::QueueDef& def) {
-  stuck_.erase(def.uid);
-  if (!broker_.queues().served(def.uid)) return;
+  announced_.erase(def.uid);
+  if (!def.durable || !broker_.queues().served(def.uid)) return;
   broker_.log().info(LogArea::queue,
                      "queue '{}' in vhost '{}' was deleted while it owed messages to other queues; "
                      "it stays as '{}' until they have arrived",
@@ -252,6 +290,7 @@ void QueueDebts::on_remainder(const metadata::QueueDef& def) {
 
 void QueueDebts::on_deleted(const metadata::QueueDef& def) {
   stuck_.erase(def.uid);
+  announced_.erase(def.uid);
   const auto queue = broker_.queues().queue(def.uid);
   if (!queue || broker_.catalogue().find_vhost(def.vhost) == nullptr) return;
   if (const std::uint64_t unsent = ServedContents::unsent_letters(*queue); unsent != 0)

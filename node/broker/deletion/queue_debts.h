@@ -1,5 +1,5 @@
 #pragma once
-// The one place in which the end of a queue waits for the work that the queue still owes.
+// The one place in which a caller waits for the work that a queue still owes.
 
 #include <cstdint>
 #include <functional>
@@ -20,18 +20,21 @@ class Broker;
 /// its length limit. It then sends the dead letters that it has at that moment. Later deaths of
 /// newer messages do not prolong the wait.
 /// Work that has been refused or has stopped moving is not awaited, because a target that never
-/// returns must not make its source undeletable. A replicated queue leaves it to its remainder.
+/// returns must not block its caller. With the feature flag `lasting_transfers`, such work stays
+/// with the queue or its remainder.
 /// Owner: the broker's thread.
 class QueueDebts {
  public:
   explicit QueueDebts(Broker& broker);
   ~QueueDebts();
 
-  /// An unused queue also waits for the dead letters that a hold of their target keeps back,
-  /// because nobody waits for its end.
-  enum class Cause : std::uint8_t { requested, unused };
+  enum class Cause : std::uint8_t {
+    requested,
+    unused,   ///< also waits for the dead letters that a hold of their target keeps back
+    routing,  ///< waits only for the dead letters of the messages that have died already
+  };
 
-  /// Whether this node serves the queue, and its deletion would have to wait.
+  /// Whether this node serves the queue, and wait() would have to wait.
   bool owes_letters(metadata::QueueUid uid, Cause cause = Cause::requested) const;
   /// The argument is false if this node has stopped serving the queue.
   using Done = std::function<void(bool is_served)>;
@@ -42,10 +45,18 @@ class QueueDebts {
   bool empty() const { return waits_.empty(); }
   /// The most messages that the awaited queues may still turn into dead letters.
   std::uint64_t awaited_messages() const { return awaited_messages_; }
+  /// The messages that wait in a queue of this node for `target`. Once a wait has given dead
+  /// letters up, their targets are unknown, and they count `with_unrouted`.
+  std::uint64_t owed_to(metadata::QueueUid uid, metadata::QueueUid target,
+                        bool with_unrouted) const;
   /// Whether a deletion would now have to leave a remainder. Only the queue's leader knows that.
   bool needs_remainder(metadata::QueueUid uid) const;
   /// Returns needs_remainder(), and keeps a false answer true for the time that a deletion takes.
+  /// A node that does not lead the queue does the same if it takes the queue over.
   bool expect_deletion(metadata::QueueUid uid);
+  /// Has all copies of the queue expect its deletion, which is about to be proposed.
+  void announce_deletion(const metadata::QueueDef& def);
+  void on_takeover(metadata::QueueUid uid);
   /// The command that deletes the queue. A remainder keeps the settings that make its dead letters.
   metadata::DeleteQueue deletion_of(const metadata::QueueDef& def, bool leaves_remainder) const;
   /// Logs the beginning of a remainder.
@@ -76,6 +87,7 @@ class QueueDebts {
     std::uint64_t first, end;
   };
   std::map<metadata::QueueUid, Stuck> stuck_;
+  std::map<metadata::QueueUid, Millis> announced_;  ///< the steady times of expected deletions
   Millis due_{0};
 };
 

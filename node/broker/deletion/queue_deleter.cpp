@@ -9,6 +9,7 @@
 #include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/definitions/last_backup.h"
+#include "node/broker/deletion/plain_deletion.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
@@ -51,6 +52,14 @@ auto ignoring_result(std::function<void()> done) {
   };
 }
 
+/// Returns a function whose last call out of `count` calls `done`.
+std::function<void()> after_all_calls(std::size_t count, std::function<void()> done) {
+  return [left = std::make_shared<std::size_t>(count),
+          last = std::make_shared<std::function<void()>>(std::move(done))] {
+    if (--*left == 0) (*last)();
+  };
+}
+
 }  // namespace
 
 QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth) {
@@ -60,9 +69,10 @@ QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth) {
 
 // ---- deleting ----------------------------------------------------------------
 
-void QueueDeleter::end(const std::vector<metadata::QueueUid>& uids) {
-  for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
-  propose(uids, ignoring_result({}));
+void QueueDeleter::end(metadata::QueueUid uid) {
+  if (serves_remainder(uid)) return;
+  ending_.try_emplace(uid, State::closed);
+  propose({uid}, ignoring_result({}));
 }
 
 void QueueDeleter::end_exclusive(std::uint64_t connection, std::set<metadata::QueueUid> uids,
@@ -86,7 +96,8 @@ void QueueDeleter::end_portion(std::uint64_t connection) {
   std::vector<metadata::QueueUid> uids;
   for (std::size_t n = 0; n < kQueuesPerDeletion && !rest.empty(); ++n) {
     const metadata::QueueUid uid = rest.extract(std::prev(rest.end())).value();
-    if (broker_.catalogue().find_queue(uid) != nullptr) uids.push_back(uid);
+    if (broker_.catalogue().find_queue(uid) != nullptr && !serves_remainder(uid))
+      uids.push_back(uid);
   }
   if (rest.empty())
     return end_after_letters(
@@ -127,7 +138,7 @@ void QueueDeleter::end_if(metadata::QueueUid uid, const DeleteIf& condition, Don
         if (depth.error != QueueError::none) return done({depth.error, {}, 0});
         if (condition.requester.has_gone()) return done({QueueError::expired, {}, 0});
         const auto uid = queue->def().uid;
-        if (!broker_.queues().served(uid)) return broker_.delete_queue(queue, condition, done);
+        if (!broker_.queues().served(uid)) return begin_deletion(broker_, queue, condition, done);
         asked_.push_back({uid, condition, done});
         ask_majority();
       });
@@ -212,13 +223,13 @@ void QueueDeleter::judge(bool agreed) {
     const QueueDepth depth = queue->depth();
     QueueDeletion end{check_condition(asked.condition, depth), {}, depth.ready};
     // Another deletion may have come first. A condition never discards what its remainder owes.
-    if (end.refused == QueueError::none && metadata::is_remainder(queue->def()))
+    if (end.refused == QueueError::none && asked.condition.any() && serves_remainder(asked.uid))
       end = {QueueError::gone, {}, 0};
     // A queue that has failed since the request began reports neither messages nor consumers.
     if (queue->has_failed()) end.refused = QueueError::home_down;
     if (asked.condition.requester.has_gone()) end.refused = QueueError::expired;
     if (end.refused == QueueError::none && !asked.has_awaited_letters &&
-        debts_.owes_letters(asked.uid)) {
+        !has_lasting_transfers(broker_) && debts_.owes_letters(asked.uid)) {
       owing.push_back(std::move(asked));
       continue;
     }
@@ -269,6 +280,7 @@ std::uint64_t QueueDeleter::awaited_messages() const {
 }
 
 bool QueueDeleter::lingers(metadata::QueueUid uid) const {
+  if (winding_up_.contains(uid)) return true;
   if (!is_sending(uid) || !debts_.is_awaited(uid)) return false;
   const auto queue = broker_.queues().served(uid);
   return queue && queue->life_is_over();
@@ -284,15 +296,16 @@ bool QueueDeleter::is_sending(metadata::QueueUid uid) const {
 bool QueueDeleter::has_sent_letters(metadata::QueueUid uid) {
   if (is_sending(uid)) return false;
   constexpr auto kCause = QueueDebts::Cause::unused;
-  if (sending_.erase(uid) != 0 || !debts_.owes_letters(uid, kCause)) return true;
+  if (sending_.erase(uid) != 0 || has_lasting_transfers(broker_) ||
+      !debts_.owes_letters(uid, kCause))
+    return true;
   sending_.emplace(uid, Sending::running);
   const auto judge_again = [this, uid](bool is_served) {
     const auto wait = sending_.extract(uid);
     if (is_served && wait && wait.mapped() == Sending::running)
       sending_.emplace(uid, Sending::done);
     if (!broker_.queues().served(uid)) return tell(uid);
-    for (auto [at, end] = waiters_.equal_range(uid); at != end; ++at)
-      at->second.until = broker_.steady_ms() + kWaitMs;
+    renew_waiters(uid);
     unused_.insert(uid);
     ask_majority();
   };
@@ -306,37 +319,59 @@ void QueueDeleter::end_after_letters(std::vector<metadata::QueueUid> uids, Propo
   for (const auto uid : uids)
     if (debts_.owes_letters(uid)) owing.push_back(uid);
   if (owing.empty()) return propose(uids, std::move(done));
-  struct Portion {
-    std::vector<metadata::QueueUid> uids;
-    Proposed done;
-    std::size_t awaited;
-  };
-  const auto portion =
-      std::make_shared<Portion>(Portion{std::move(uids), std::move(done), owing.size()});
-  for (const auto uid : owing)
-    debts_.wait(uid, [this, portion](bool) {
-      if (--portion->awaited == 0) propose(portion->uids, std::move(portion->done));
+  if (has_lasting_transfers(broker_))
+    return propose(uids, [this, owing, done = std::move(done)](const Result<void>& result) {
+      if (!result) return done(result);
+      const auto count_end = after_all_calls(owing.size(), [done] { done({}); });
+      for (const auto uid : owing) when_gone(uid, count_end);
     });
+  const auto count_paid =
+      after_all_calls(owing.size(), [this, uids, done = std::move(done)] { propose(uids, done); });
+  for (const auto uid : owing) debts_.wait(uid, [count_paid](bool) { count_paid(); });
 }
 
-/// Proposes the deletions of the queues that leave remainders, and then those of the others.
+bool QueueDeleter::serves_remainder(metadata::QueueUid uid) const {
+  const auto queue = broker_.queues().served(uid);
+  return queue && metadata::is_remainder(queue->def());
+}
+
+/// Keeps the callers of when_gone() waiting while the messages of a remainder move, because their
+/// clients may read those messages next.
+void QueueDeleter::wind_up(metadata::QueueUid uid) {
+  if (!winding_up_.insert(uid).second) return;
+  debts_.wait(uid, [this, uid](bool is_served) {
+    winding_up_.erase(uid);
+    if (!is_served) return tell(uid);
+    renew_waiters(uid);
+    if (!serves_remainder(uid)) return;  // The deletion has yet to be applied.
+    broker_.queues().served(uid)->life_is_over() ? end_unused(uid) : tell(uid);
+  });
+}
+
+/// Each remainder takes a command of its own, because its failure must not stop the others.
 void QueueDeleter::propose_remainders(std::vector<metadata::QueueUid> uids, Proposed done) {
   std::vector<metadata::Command> commands;
   std::erase_if(uids, [&](metadata::QueueUid uid) {
-    if (!debts_.needs_remainder(uid)) return false;
-    commands.emplace_back(debts_.deletion_of(broker_.queues().served(uid)->def(), true));
+    const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
+    if (def == nullptr) return false;
+    if (!debts_.needs_remainder(uid)) {
+      debts_.announce_deletion(*def);
+      return false;
+    }
+    commands.emplace_back(debts_.deletion_of(*def, true));
+    wind_up(uid);  // A node that stops waits for its messages from now on.
     return true;
   });
-  const metadata::DeleteQueues others{std::move(uids)};
-  if (commands.empty()) return broker_.apply(others, std::move(done));
-  broker_.env().propose(
-      std::move(commands),
-      [this, others, done = std::move(done)](const std::vector<Result<void>>& results) {
-        for (const Result<void>& result : results)
-          if (!result && result.error().code != Errc::not_found) return done(result);
-        others.uids.empty() ? done({}) : broker_.apply(others, done);
-      },
-      {});
+  if (commands.empty()) return broker_.apply(metadata::DeleteQueues{uids}, std::move(done));
+  if (!uids.empty()) commands.emplace_back(metadata::DeleteQueues{std::move(uids)});
+  const auto outcome = std::make_shared<Result<void>>();
+  const auto count_result =
+      after_all_calls(commands.size(), [outcome, done = std::move(done)] { done(*outcome); });
+  for (const metadata::Command& command : commands)
+    broker_.apply(command, [outcome, count_result](const Result<void>& result) {
+      if (!result && result.error().code != Errc::not_found) *outcome = result;
+      count_result();
+    });
 }
 
 void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed done) {
@@ -349,7 +384,8 @@ void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed
       if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
       arm();
     }
-    for (const auto uid : uids) tell(uid);
+    for (const auto uid : uids)
+      if (!result || !serves_remainder(uid)) tell(uid);
     done(result);
   });
 }
@@ -371,6 +407,7 @@ bool QueueDeleter::is_orphan(metadata::QueueUid uid) const {
 }
 
 void QueueDeleter::when_gone(metadata::QueueUid uid, std::function<void()> done) {
+  if (state(uid) == State::open && serves_remainder(uid)) wind_up(uid);
   if (state(uid) == State::open && !judges(uid)) return done();
   const Millis until = broker_.steady_ms() + kWaitMs;
   waiters_.emplace(uid, Waiter{until, std::move(done)});
@@ -380,7 +417,13 @@ void QueueDeleter::when_gone(metadata::QueueUid uid, std::function<void()> done)
     end_after_letters({uid}, ignoring_result({}));  // ahead of its portion
 }
 
+void QueueDeleter::renew_waiters(metadata::QueueUid uid) {
+  for (auto [at, end] = waiters_.equal_range(uid); at != end; ++at)
+    at->second.until = broker_.steady_ms() + kWaitMs;
+}
+
 void QueueDeleter::tell(metadata::QueueUid uid) {
+  if (winding_up_.contains(uid)) return;
   auto [from, to] = waiters_.equal_range(uid);
   std::vector<std::function<void()>> told;
   for (auto at = from; at != to; ++at) told.push_back(std::move(at->second.done));
@@ -389,10 +432,18 @@ void QueueDeleter::tell(metadata::QueueUid uid) {
 }
 
 void QueueDeleter::gone(metadata::QueueUid uid) {
-  if (broker_.catalogue().find_queue(uid) == nullptr) rejections_.forget(uid);  // or a remainder
   ending_.erase(uid);
   sending_.erase(uid);
   unused_.erase(uid);
+  const metadata::QueueDef* const left = broker_.catalogue().find_queue(uid);
+  if (left != nullptr && metadata::is_remainder(*left) && broker_.queues().served(uid)) {
+    wind_up(uid);
+    // The queue gets the definition of its remainder after this call.
+    return broker_.work().add([this, uid] {
+      wind_up(uid);
+      return false;
+    });
+  }
   if (!waiters_.contains(uid)) return;
   gone_.push_back(uid);
   due_ = 1;

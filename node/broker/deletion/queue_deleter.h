@@ -9,8 +9,8 @@
 
 #include "base/clock.h"
 #include "cluster/metadata/types.h"
+#include "node/broker/deletion/debt_inquiries.h"
 #include "node/broker/deletion/queue_debts.h"
-#include "node/broker/deletion/recent_rejections.h"
 #include "node/broker/deletion/vacancies.h"
 #include "node/queues/pipe/host.h"
 
@@ -25,7 +25,8 @@ QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth);
 /// while the queue is used again. A command without effect is committed first, to prove that there
 /// is a majority. The condition is then rechecked. A queue that still meets it is closed (it
 /// accepts no message, consumer or get) until the deletion is applied, so the condition also holds
-/// at that moment. The wait for its dead letters comes before that.
+/// at that moment. A queue that owes messages leaves a remainder. Without the feature flag
+/// `lasting_transfers`, a wait for those messages precedes the last check instead.
 /// Owner: the broker's thread.
 /// Invariants: 1. the deletion of a closed queue is proposed until the queue is gone or another
 /// member leads it; 2. every `done` is called once, possibly at once.
@@ -35,14 +36,14 @@ class QueueDeleter {
 
   QueueDebts& debts() { return debts_; }
   const QueueDebts& debts() const { return debts_; }
-  RecentRejections& rejections() { return rejections_; }
+  DebtInquiries& inquiries() { return inquiries_; }
   Vacancies& vacancies() { return vacancies_; }
   /// The messages for which deletions wait. A queue whose condition has yet to be checked counts as
   /// one.
   std::uint64_t awaited_messages() const;
 
-  /// Deletes a few queues unconditionally, and without a wait for their dead letters.
-  void end(const std::vector<metadata::QueueUid>& uids);
+  /// Deletes a queue unconditionally, and without a wait for its dead letters.
+  void end(metadata::QueueUid uid);
   /// Deletes all exclusive queues of a closed connection. They count as closed at once, and are
   /// deleted in portions, one after the other. Calls `done` when they are gone or cannot be deleted
   /// now.
@@ -63,13 +64,13 @@ class QueueDeleter {
   bool judges(metadata::QueueUid uid) const {
     return (unused_.contains(uid) && again_at_ == 0) || lingers(uid) || is_orphan(uid);
   }
-  /// Whether the queue is unused, and will be deleted as soon as it has paid its debts.
+  /// Whether the queue is unused or deleted, and will be gone as soon as it has paid its debts.
   bool lingers(metadata::QueueUid uid) const;
   /// Calls `done` when a pending deletion of the queue completes, or at once if none is pending.
   /// The wait is bounded, but lasts while the queue lingers.
   void when_gone(metadata::QueueUid uid, std::function<void()> done);
 
-  /// Called when the queue has left the catalogue.
+  /// Called when the queue has left the catalogue, or has become a remainder.
   void gone(metadata::QueueUid uid);
   /// Called when another member takes over the queue, and with it the decision.
   void left(metadata::QueueUid uid);
@@ -105,6 +106,9 @@ class QueueDeleter {
   using Proposed = std::function<void(const Result<void>&)>;
   void propose(const std::vector<metadata::QueueUid>& uids, Proposed done);
   void propose_remainders(std::vector<metadata::QueueUid> uids, Proposed done);
+  bool serves_remainder(metadata::QueueUid uid) const;
+  void wind_up(metadata::QueueUid uid);
+  void renew_waiters(metadata::QueueUid uid);
   void end_after_letters(std::vector<metadata::QueueUid> uids, Proposed done);
   bool has_sent_letters(metadata::QueueUid uid);
   bool is_sending(metadata::QueueUid uid) const;
@@ -114,7 +118,7 @@ class QueueDeleter {
 
   Broker& broker_;
   QueueDebts debts_;
-  RecentRejections rejections_{broker_};
+  DebtInquiries inquiries_{broker_};
   Vacancies vacancies_{broker_};
   std::set<metadata::QueueUid> unused_;  ///< possibly unused; to be checked
   std::vector<Asked> asked_;             ///< clients' deletions; to be checked
@@ -125,6 +129,7 @@ class QueueDeleter {
   /// left.
   enum class Sending : std::uint8_t { running, outdated, done };
   std::map<metadata::QueueUid, Sending> sending_;
+  std::set<metadata::QueueUid> winding_up_;  ///< present or future remainders whose messages move
   std::map<std::uint64_t, ClosedConnection> connections_;
   struct Waiter {
     Millis until;

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/feature_list.h"
 #include "base/plumbing/strings.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
@@ -40,7 +39,7 @@ void use_halted_record(Broker& broker, const std::string& name) {
 }  // namespace
 
 void report_broker_cancel(Broker& broker, QueueEndpoint& queue, HolderId holder) {
-  if (queue.def().auto_delete && broker.catalogue().has_flag(Feature::lasting_transfers))
+  if (queue.def().auto_delete && has_lasting_transfers(broker))
     queue.request(holder, CancelNotice{}, {});
 }
 

@@ -112,7 +112,7 @@ void PeerQueues::end_after_gap(std::uint64_t member, metadata::QueueUid uid) {
                         "queue '{}' in vhost '{}' is deleted, because it has missed messages "
                         "while node {} could not reach it",
                         def->name, def->vhost, broker_.env().member_name(member));
-  broker_.queue_deleter().end({uid});
+  broker_.queue_deleter().end(uid);
 }
 
 // ---- queues that lose their name ----------------------------------------------------------------
@@ -151,7 +151,7 @@ void PeerQueues::give_up(metadata::QueueUid uid) {
   if (def == nullptr || !def->own || def->home != broker_.options().self) return;
   if (ClientStateKeeper* keeper = broker_.clients().state_keeper())
     keeper->displace_owner(def->owner_stamp);
-  if (broker_.catalogue().find_queue(uid) != nullptr) broker_.queue_deleter().end({uid});
+  if (broker_.catalogue().find_queue(uid) != nullptr) broker_.queue_deleter().end(uid);
 }
 
 /// The members apply the log at different times. This node may have replaced a queue that is newer

@@ -42,7 +42,8 @@ OwedLetters ServedContents::owed_letters(Queue& queue) {
   const ReturnBacklog& returns = queue.dispatcher_.unready().returns();
   if (queue.take_over_ || !returns.empty())
     owed.settlements = std::max<std::uint64_t>(1, returns.returning() + returns.rejected());
-  if (queue.dispatcher_.departures().may_have_due_messages()) owed.may_be_due = state.ready.count();
+  if (state.settings->is_remainder || queue.dispatcher_.departures().may_have_due_messages())
+    owed.may_be_due = state.ready.count();
   owed.is_behind = state.departures_behind;
   owed.span = queue.dispatcher_.unready().dead_letters().pending_span();
   owed.dying = queue.dispatcher_.unready().dead_letters().count();

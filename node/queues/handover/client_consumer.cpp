@@ -140,6 +140,21 @@ void ClientConsumer::end(QueueError why) {
   if (was_subscribed) on_answer ? on_answer(why) : sink->cancelled();
 }
 
+/// If the leader changes before its answer, the next one refuses the consumer.
+void ClientConsumer::dismiss() {
+  if (state_ == State::holding || state_ == State::leaving) return;
+  if (state_ != State::attached) {
+    all_.withdraw(spec_.holder);
+    return end(QueueError::gone);
+  }
+  proxy_.way_.queue->unsubscribe(spec_.holder, [&all = all_, holder = spec_.holder,
+                                                epoch = proxy_.epoch_] {
+    ClientConsumer* const consumer = all.find(holder);
+    if (consumer != nullptr && consumer->state_ == State::attached && epoch == all.proxy_.epoch_)
+      consumer->end(QueueError::gone);
+  });
+}
+
 void ClientConsumer::hand_over(std::span<const Position> positions, ClientConsumer& heir) {
   if (heir.held_.empty()) heir.ages_ = ages_;
   heir.is_interrupted_ = true;

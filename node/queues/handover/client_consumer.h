@@ -64,6 +64,8 @@ class ClientConsumer final : public ConsumerSink {
   void answer_in_outage(bool may_wait);
   /// Ends the subscription, and tells the client. The leader no longer has it.
   void end(QueueError why);
+  /// The same for the consumer of a deleted queue whose leader may still have it.
+  void dismiss();
   void forget_held() { held_.clear(); }
 
   void pump(Millis now);

@@ -319,6 +319,10 @@ void ClientConsumers::cancel_all() {
   each([](ClientConsumer& consumer) { consumer.end(QueueError::home_down); });
 }
 
+void ClientConsumers::dismiss_all() {
+  each([](ClientConsumer& consumer) { consumer.dismiss(); });
+}
+
 void ClientConsumers::flush_buffers() {
   for (auto& [holder, consumer] : all_) consumer.flush_buffer();
 }

@@ -44,6 +44,8 @@ class ClientConsumers {
   void answer_subscriptions(bool may_wait);
   /// Ends all subscriptions while there is no leader. The clients keep what they hold.
   void cancel_all();
+  /// See ClientConsumer::dismiss.
+  void dismiss_all();
   /// The next leader is not told that the queue has had a consumer here.
   void forget_former() { had_consumer_ = false; }
   /// See ClientConsumer::flush_buffer.

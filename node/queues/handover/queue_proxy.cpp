@@ -45,6 +45,10 @@ void QueueProxy::release(HolderId holder) {
   if (way_.queue) way_.queue->release(holder);  // It may have made a request.
 }
 
+void QueueProxy::dismiss_consumers() {
+  if (consumers_) consumers_->dismiss_all();
+}
+
 void QueueProxy::pump() {
   if (consumers_ && !deleted_) consumers_->pump();
 }

@@ -59,6 +59,8 @@ class QueueProxy : public QueueEndpoint {
   /// Returns false if there is nothing to wait for.
   virtual bool tick() = 0;
   void pump();
+  /// Ends the subscriptions as a deletion does, although the leader goes on.
+  void dismiss_consumers();
   /// The leader of `term` has failed, and no other copy can take over. Clients get errors at once.
   virtual void on_out_of_service(std::uint64_t /*term*/) { is_out_of_service_ = true; }
   /// A leader may serve the queue again.

@@ -74,6 +74,7 @@ class ClientSide {
 
  private:
   friend class DeadlineQuestion;
+  friend class DebtQuestions;
 
   using Part = PublishPart;
   using Unanswered = UnansweredBlocks::Entry;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/metadata/catalogue.h"
+#include "cluster/metadata/remainder.h"
 #include "node/message/added_headers.h"
 #include "node/queues/pipe/publish_part.h"
 #include "node/queues/pipe/terms_wire.h"
@@ -371,19 +372,19 @@ bool HomeSide::on_ask(In& in, Op op) {
     pending.set_id({peer_, incarnation_, in.num()});
   }
   if (!in.ok()) return false;
-  if (what < 1 || what > static_cast<std::uint8_t>(Question::deletion)) {
+  if (what < 1 || what > static_cast<std::uint8_t>(Question::end)) {
     note_refusal("an unknown request");
     answer(request, QueueError::unsupported);
     return true;
   }
   in_session(uid, [this, request, uid, pending, question = static_cast<Question>(what)](const auto& queue) {
+    const bool remains = question == Question::deletion && host_.expect_deletion(uid);
     if (!queue) return answer(request, missing(uid));
     if (pending.is_abandoned()) return answer(request, QueueError::expired);
-    if (question >= Question::letters_sent)
-      return host_.await_letters(uid, [this, request, uid, question, session = session_](bool is_served) {
-        if (session != session_) return;
-        const bool remains = is_served && question == Question::deletion && host_.expect_deletion(uid);
-        answer(request, is_served ? QueueError::none : QueueError::home_down, remains ? "\x01" : "");
+    if (question == Question::deletion) return answer(request, QueueError::none, remains ? "\x01" : "");
+    if (question == Question::letters_sent)
+      return host_.await_letters(uid, [this, request, session = session_](bool is_served) {
+        if (session == session_) answer(request, is_served ? QueueError::none : QueueError::home_down);
       });
     if (question >= Question::end_unused) return end_queue(request, uid, question, pending.requester());
     if (question == Question::depth) return answer_depth(request, uid);
@@ -412,11 +413,13 @@ bool HomeSide::on_ask(In& in, Op op) {
 
 /// Who declares a queue asks for it, and is not to get one that ends.
 void HomeSide::answer_depth(std::uint64_t request, metadata::QueueUid uid) {
-  host_.when_judged(uid, [this, request, uid, session = session_] {
+  const auto asked = host_.local_queues().local_queue(uid);
+  const bool was_remainder = asked && metadata::is_remainder(asked->def());
+  host_.when_judged(uid, [this, request, uid, was_remainder, session = session_] {
     if (session != session_) return;
     const auto queue = host_.local_queues().local_queue(uid);
     if (!queue) return answer(request, missing(uid));
-    if (host_.is_ending(uid)) return answer(request, QueueError::gone);
+    if (host_.is_ending(uid) || metadata::is_remainder(queue->def()) != was_remainder) return answer(request, QueueError::gone);
     const QueueDepth depth = queue->depth();
     std::string value;
     Out out(value);
@@ -427,7 +430,8 @@ void HomeSide::answer_depth(std::uint64_t request, metadata::QueueUid uid) {
 }
 
 void HomeSide::end_queue(std::uint64_t request, metadata::QueueUid uid, Question question, const Requester& requester) {
-  const DeleteIf condition{question != Question::end_empty, question != Question::end_unused, requester};
+  const bool has_both = question == Question::end_unused_empty;
+  const DeleteIf condition{has_both || question == Question::end_unused, has_both || question == Question::end_empty, requester};
   host_.end_queue(uid, condition, [this, request, session = session_](const QueueDeletion& end) {
     if (session != session_) return;
     std::string value;
@@ -457,6 +461,17 @@ bool HomeSide::on_op(Op op, In& in) {
     case Op::settle_with: return on_settle(in, op == Op::settle_with);
     case Op::ask: case Op::ask_until: return on_ask(in, op);
     case Op::report: return on_report(in);
+    case Op::debts: {
+      const std::uint64_t request = in.num();
+      const std::string_view removal = in.text();
+      if (!in.ok()) return false;
+      host_.count_debts(removal, [this, request, session = session_](std::uint64_t owed) {
+        std::string value;
+        Out(value).num(owed);
+        if (session == session_) answer(request, QueueError::none, value);
+      });
+      return true;
+    }
     case Op::who_leads: {
       const metadata::QueueUid uid = in.num();
       if (in.ok()) host_.local_queues().on_who_leads(peer_, uid);

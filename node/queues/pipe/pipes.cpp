@@ -330,7 +330,8 @@ void Pipes::queue_deleted(const metadata::QueueDef& def, bool was_here) {
 bool Pipes::end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition,
                       std::function<void(const QueueDeletion&)> done) {
   Peer& at = peer(home);
-  const Question question = !condition.empty    ? Question::end_unused
+  const Question question = !condition.any()    ? Question::end
+                            : !condition.empty  ? Question::end_unused
                             : !condition.unused ? Question::end_empty
                                                 : Question::end_unused_empty;
   if (!at.link.open()) return false;
@@ -344,6 +345,17 @@ bool Pipes::end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition,
     done(end);
   });
   return true;
+}
+
+void DebtQuestions::ask(MemberId member, std::string_view removal, std::function<void(std::uint64_t)> done) {
+  ClientSide& side = pipes_.peer(member).client;
+  if (!side.reachable() || !side.link().open()) return done(0);
+  const std::uint64_t id = side.request(0, 0, [done = std::move(done)](QueueError error, In& in, const BlockRef&) {
+    done(error == QueueError::none ? in.num() : 0);
+  });
+  Out out = side.op(Op::debts);
+  out.num(id);
+  out.text(removal);
 }
 
 bool Pipes::reply(MemberId member, std::string_view token, MessageView message) {

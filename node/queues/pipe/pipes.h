@@ -95,6 +95,7 @@ class Pipes {
   std::size_t remote_consumers() const;
 
  private:
+  friend class DebtQuestions;
   friend class FaultNotices;
   struct Peer;
   Peer& peer(MemberId id);
@@ -111,6 +112,17 @@ class Pipes {
   std::vector<std::string> alarms_;
   static constexpr std::uint64_t kPlentyOfRoom = std::uint64_t{1} << 60;
   std::uint64_t memory_room_{kPlentyOfRoom};  ///< rounded, so that it seldom changes
+};
+
+/// Asks the other members what their queues owe. A view of Pipes.
+class DebtQuestions {
+ public:
+  explicit DebtQuestions(Pipes& pipes) : pipes_(pipes) {}
+  /// Calls PipeHost::count_debts on the member. `done` gets 0 if the session ends first.
+  void ask(MemberId member, std::string_view removal, std::function<void(std::uint64_t)> done);
+
+ private:
+  Pipes& pipes_;
 };
 
 /// Tells the other members of the faults that have stopped this node's copies. A view of Pipes.

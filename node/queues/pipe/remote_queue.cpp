@@ -90,7 +90,8 @@ void RemoteQueue::ask_settled(std::function<void(Asked<bool>)> done) {
 }
 
 void RemoteQueue::await_letters(Question question, std::function<void(Asked<bool>)> done) {
-  if (!side_.link().open()) return done({false});
+  if (!side_.link().open())
+    return done({false, question == Question::deletion ? QueueError::home_down : QueueError::none});
   ask<bool>(question, std::move(done), [](In& in) { return !in.at_end(); });
 }
 

@@ -44,7 +44,8 @@ class RemoteQueue final : public QueueEndpoint {
   void ask_depth(std::function<void(Asked<QueueDepth>)> done) override;
   void ask_stats(std::function<void(Asked<QueueStats>)> done) override;
   void ask_consumers(std::function<void(Asked<std::vector<ConsumerInfo>>)> done) override;
-  /// Asks Question::letters_sent or Question::deletion. A node without a session is not awaited.
+  /// Asks Question::letters_sent or Question::deletion. Without a session, the first question
+  /// is answered at once, and the second one fails.
   /// `done` may outlive this object.
   void await_letters(Question question, std::function<void(Asked<bool> remains)> done);
   void touched() override { tell(Question::touched); }

@@ -115,6 +115,7 @@ enum class Op : std::uint8_t {
   report = 45,      ///< uid, term, Attachment
   ask_until = 47,   ///< as ask, then a deadline (wall time), and the number of a purge or 0
   terms = 48,       ///< terms_wire.h, for the preceding block
+  debts = 49,       ///< request, a command or "": answered with PipeHost::count_debts; needs the feature flag lasting_transfers
   // both ways
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token
@@ -164,7 +165,9 @@ enum class Question : std::uint8_t {
   settled = 8,  ///< answered when what was settled before is durable
   end_unused = 9, end_empty = 10, end_unused_empty = 11,  ///< delete the queue if it is so
   letters_sent = 12,  ///< answered when a deletion no longer has to wait for dead letters
-  deletion = 13,      ///< the same, with the result of PipeHost::expect_deletion; needs the feature flag lasting_transfers
+  // These need the feature flag lasting_transfers.
+  deletion = 13,  ///< answered with the result of PipeHost::expect_deletion
+  end = 14,       ///< delete the queue in any case
 };
 
 /// The bytes that a delivery counts for in a consumer's window, beside its record.

@@ -192,7 +192,10 @@ void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult
 
 void Queue::settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers) {
   update_settings();
-  change([&] { dispatcher_.settle(holder, positions, how, headers); });
+  change([&] {
+    if (how != Settle::ack && settings_->dead_letter_exchange) host_.may_owe(def_->uid);
+    dispatcher_.settle(holder, positions, how, headers);
+  });
 }
 
 void Queue::request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
@@ -348,6 +351,7 @@ void Queue::pump_running() {
   publish_held_up();
   dispatcher_.unready().notify_settled();
   if (over()) return;
+  if (dispatcher_.lifetime().owed_count() != 0) host_.may_owe(def_->uid);
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());

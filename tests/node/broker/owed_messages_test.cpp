@@ -10,6 +10,7 @@
 #include "node/clients/transaction_commit.h"
 #include "node/message/copy_record.h"
 #include "node/queues/atomic_commit.h"
+#include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 #include "tests/node/broker/broker_fixture.h"
 
@@ -32,11 +33,20 @@ class OwedMessagesTest : public BrokerTest {
   }
 
   /// Nothing of the rejection is durable yet.
-  void reject_job() {
-    publish(client_, "jobs", "job");
+  void reject_job(const std::string& queue = "jobs") {
+    publish(client_, queue, "job");
     sync();
-    const Received got = call(client_, 1, amqp::BasicGet{0, "jobs", false});
+    const Received got = call(client_, 1, amqp::BasicGet{0, queue, false});
     client_.send(1, amqp::BasicReject{got.frame.as<amqp::BasicGetOk>().delivery_tag, false});
+  }
+  /// Declares a source with the strategy at-least-once, and returns its name.
+  std::string declare_keeping(std::string_view name, bool durable, bool exclusive) {
+    FieldTable arguments;
+    arguments.set("x-dead-letter-exchange", FieldValue("dlx"));
+    arguments.set("x-dead-letter-strategy", FieldValue("at-least-once"));
+    client_.send(declare_frame(1, name, durable, arguments, exclusive));
+    sync();
+    return std::string(client_.receive().at(0).frame.as<amqp::QueueDeclareOk>().queue);
   }
   void set_refusing(std::string_view queue, bool refuses) {
     env_.logs.at(uid(queue))->refuses = refuses;
@@ -149,6 +159,92 @@ TEST_F(OwedMessagesTest, AConditionalDeletionLeavesARemainderToo) {
   EXPECT_EQ(unacked(remainder()), 1U);
 }
 
+TEST_F(OwedMessagesTest, ADeletionFreesTheNameAtOnceAndIsAnsweredBehindItsLetters) {
+  reject_job();
+  const metadata::QueueUid deleted = uid("jobs");
+  bool is_answered = false;
+  broker_->delete_queue(broker_->endpoint("/", "jobs"), {},
+                        [&is_answered](const QueueDeletion&) { is_answered = true; });
+  for (int n = 0; n < 5; ++n) {  // The target's disc is slow.
+    env_.sync_queue(deleted);
+    env_.sync_metadata();
+    turn();
+  }
+  EXPECT_EQ(broker_->catalogue().find_queue("/", "jobs"), nullptr);
+  EXPECT_FALSE(is_answered);
+  sync();
+  EXPECT_TRUE(is_answered);
+  EXPECT_EQ(remainder(), "");
+  EXPECT_EQ(ready("failed"), 1U);
+}
+
+TEST_F(OwedMessagesTest, ARemainderHasNoConsumers) {
+  set_refusing("failed", true);
+  for (const std::string& queue : {std::string("jobs"), declare_keeping("passing", false, false)}) {
+    reject_job(queue);
+    consume(committer_, queue, queue);
+    sync();
+    committer_.receive();
+    const metadata::QueueUid deleted = uid(queue);
+    delete_queue(queue);
+    EXPECT_EQ(broker_->queues().queue(deleted)->stats().consumers, 0U);
+  }
+}
+
+TEST_F(OwedMessagesTest, QueuesThatEndWithTheirNodeOrConnectionLeaveRemainders) {
+  set_refusing("failed", true);
+  for (const std::string& queue :
+       {declare_keeping("passing", false, false), declare_keeping("private", true, true),
+        declare_keeping("", false, true)})
+    reject_job(queue);
+  delete_queue("passing");
+  client_.disconnect();
+  pass_seconds(20);
+  EXPECT_EQ(broker_->catalogue().find_queue("/", "private"), nullptr);
+  EXPECT_EQ(broker_->catalogue().check_invariants(), std::nullopt);
+  set_refusing("failed", false);
+  pass_seconds(40);
+  EXPECT_EQ(ready("failed"), 3U);
+  EXPECT_EQ(remainder(), "");
+}
+
+TEST_F(OwedMessagesTest, TheLettersThatWaitForAQueueCountAsItsMessages) {
+  declare(client_, "audit");
+  bind(client_, "audit", "dlx", "");
+  set_refusing("failed", true);
+  reject_job();
+  reject_job(declare_keeping("keeping", true, false));
+  EXPECT_EQ(delete_queue("failed", {.empty = true}).refused, QueueError::not_empty);
+  EXPECT_EQ(delete_queue("audit").messages, 2U) << "it has its letters, and is owed none";
+  EXPECT_EQ(delete_queue("failed").messages, 2U);
+}
+
+TEST_F(OwedMessagesTest, ALetterStopsCountingForATargetThatHasTakenItLate) {
+  declare(client_, "audit");
+  bind(client_, "audit", "dlx", "");
+  for (const char* queue : {"failed", "audit"}) set_refusing(queue, true);
+  reject_job();
+  sync();
+  set_refusing("audit", false);
+  pass_seconds(2);
+  EXPECT_EQ(delete_queue("audit").messages, 1U);
+}
+
+TEST_F(OwedMessagesTest, AQueueIsNotEmptyBeforeTheLetterOfAnEarlierRejectionHasArrived) {
+  reject_job();
+  EXPECT_EQ(delete_queue("failed", {.empty = true}).refused, QueueError::not_empty);
+  EXPECT_EQ(ready("failed"), 1U);
+}
+
+TEST_F(OwedMessagesTest, TheWaitingPartOfACommitCountsAsTheMessagesOfItsTarget) {
+  begin_commit();
+  set_refusing("copies", true);
+  committer_.send(1, amqp::TxCommit{});
+  sync_queues();
+  EXPECT_EQ(delete_queue("copies", {.empty = true}).refused, QueueError::not_empty);
+  EXPECT_EQ(delete_queue("copies").messages, 3U);
+}
+
 TEST_F(OwedMessagesTest, ARemainderFinishesACommitThatATargetHasRefused) {
   begin_commit();
   set_refusing("copies", true);
@@ -169,6 +265,18 @@ TEST_F(OwedMessagesTest, ACommitThatMeetsAProposedDeletionOfItsAnchorSendsNothin
   sync();
   EXPECT_EQ(ready("copies"), 0U);
   EXPECT_EQ(closed_with(committer_.receive()), 404);
+}
+
+TEST_F(OwedMessagesTest, ALeaderThatFollowsAProposedDeletionSendsNoCommit) {
+  begin_commit();
+  broker_->delete_queue(broker_->endpoint("/", "jobs"), {}, [](const QueueDeletion&) {});
+  broker_->queues().won(uid("jobs"), 2);
+  sync_queues();
+  committer_.send(1, amqp::TxCommit{});
+  sync_queues();
+  EXPECT_EQ(ServedContents::owed_commits(*broker_->queue("/", "jobs"), ~Position{0}, true), 1U);
+  sync();
+  EXPECT_EQ(ready("copies"), 0U);
 }
 
 TEST_F(OwedMessagesTest, ACommitGoesOnIfTheDeletionOfItsAnchorFails) {
@@ -200,7 +308,8 @@ TEST_F(OwedMessagesTest, OnlyTheMovedMessageWhoseTargetIsDeletedReturns) {
   std::optional<CommitResult> result;
   commit->start([&result](CommitResult answer) { result = answer; });
   sync();
-  EXPECT_EQ(delete_queue("deleted", {.empty = true}).refused, QueueError::none);
+  EXPECT_EQ(delete_queue("deleted", {.empty = true}).refused, QueueError::not_empty);
+  delete_queue("deleted");
   pass_seconds(1);
   EXPECT_EQ(result, CommitResult::unknown);
   EXPECT_EQ(ready("kept"), 1U);

@@ -32,9 +32,7 @@ bool differ_in_single_active(const metadata::QueueDef& a, const metadata::QueueD
 
 bool needs_new_term(const metadata::QueueDef& a, const metadata::QueueDef& b) {
   constexpr std::string_view kHeader = "x-deduplication-header";
-  // The consumers of a remainder end when its next term refuses them.
   return differ_in_priorities(a, b) || differ_in_single_active(a, b) ||
-         metadata::is_remainder(a) != metadata::is_remainder(b) ||
          argument_or_void(a, kHeader) != argument_or_void(b, kHeader);
 }
 
@@ -50,6 +48,15 @@ void Redefinition::apply(Queue& queue, const metadata::SharedQueueDef& def,
   }
   queue.def_ = def;
   queue.apply_settings(std::move(settings));
+  if (!metadata::is_remainder(*def)) return;
+  queue.dispatcher_.state().auto_delete = false;
+  // The proxies of a replicated queue would take a cancellation for the loss of its leader.
+  while (!def->moves() && !queue.over() && !queue.dispatcher_.consumers().empty()) {
+    const Consumer& consumer = queue.dispatcher_.consumers().oldest();
+    ConsumerSink* const sink = consumer.sink;
+    queue.unsubscribe(consumer.spec.holder);
+    sink->cancelled();
+  }
 }
 
 void Redefinition::continue_positions(Queue& fresh, const Queue& failed) {
