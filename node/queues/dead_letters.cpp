@@ -90,7 +90,7 @@ bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, De
     collect(queue.def(), LetterStrategy::unawaited, message, way);
     return false;
   }
-  for (const auto target : way.held) retried_.awaited.add(key.first, key.second, target);
+  note_held(key, way);
   const bool is_held = leave_out_held(queue.def(), way);
   collect(queue.def(), LetterStrategy::awaited, message, way, is_held);
   return true;
@@ -100,6 +100,10 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   const metadata::QueueDef& def = queue.def();
   Departure way = owner_.depart(queue, message, reason, false);
   const bool reached_some = leave_out_reached({def.uid, message.position}, way);
+  if (!def.delays) {
+    retried_.awaited.remove(def.uid, message.position);  // The route may have changed.
+    note_held({def.uid, message.position}, way);
+  }
   // An unroutable delayed message is dropped.
   const bool lacks_route = way.targets.empty() && !reached_some && !def.delays;
   if (lacks_route) tell_kept(def, "they are routed to no queue");
@@ -174,6 +178,12 @@ bool DeadLetters::has_ended(metadata::QueueUid target, const TargetLines& lines)
   const std::optional<Millis> since = lines.unknown_since(target, now);
   return !since || (host.is_deleted(target) &&
                     (host.knows_later_queue(target) || now - *since >= kDeclarationSpreadMs));
+}
+
+void DeadLetters::note_held(const Key& key, const Departure& way) {
+  for (const auto& target : way.targets)
+    if (std::ranges::binary_search(way.held, target->def().uid))
+      retried_.awaited.add(key.first, key.second, target->def().uid);
 }
 
 bool DeadLetters::leave_out_held(const metadata::QueueDef& source, Departure& way) {
@@ -394,8 +404,10 @@ void DeadLetters::report(const LetterRun& run) {
     tell_kept(queue->def(), "not all target queues accept them");
     for (const auto& [target, part] : run.parts())
       for (const RecordRef& record : part.records)
-        if (const auto [position, has_failed] = letters[record.number]; has_failed)
+        if (const auto [position, has_failed] = letters[record.number]; has_failed) {
           retried_.reached.add(run.source(), position, part.line);
+          retried_.awaited.remove(run.source(), position, target);
+        }
   }
   for (const auto [position, has_failed] : letters) {
     if (!has_failed) forget_targets({run.source(), position});
@@ -428,9 +440,7 @@ void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   sent_.erase(first, end);
   std::erase_if(answered_, [queue](const RunRef& run) { return run->source() == queue; });
   retried_.reached.remove_all(queue);
-  // A remainder begins with a new term, and its exchange is often deleted right afterwards.
-  const metadata::QueueDef* const def = owner_.listed(queue);
-  if (def == nullptr || !metadata::is_remainder(*def)) retried_.awaited.remove_all(queue);
+  retried_.awaited.remove_all(queue);
   told_.erase(queue);
   doubted_tenures_.erase(doubted_tenures_.lower_bound({queue, 0}),
                          doubted_tenures_.lower_bound({queue + 1, 0}));

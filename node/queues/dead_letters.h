@@ -110,6 +110,7 @@ class DeadLetters {
   /// `has_failed` says that the dead letter must be sent again, whatever these targets answer.
   void collect(const metadata::QueueDef& source, LetterStrategy strategy, const Delivery& message,
                const Departure& way, bool has_failed = false);
+  void note_held(const Key& key, const Departure& way);
   /// Returns true if it has removed a target.
   bool leave_out_held(const metadata::QueueDef& source, Departure& way);
   /// The same for the targets that a delayed message must wait for in their lines.

@@ -33,6 +33,12 @@ class LettersByTarget {
       at = at->second.empty() ? sets_.erase(at) : std::next(at);
     }
   }
+  void remove(metadata::QueueUid source, Position position, std::uint64_t target) {
+    const auto at = sets_.find({source, target});
+    if (at == sets_.end()) return;
+    at->second.erase(position, position + 1);
+    if (at->second.empty()) sets_.erase(at);
+  }
   void remove_all(metadata::QueueUid source) {
     sets_.erase(sets_.lower_bound({source, 0}), sets_.lower_bound({source + 1, 0}));
   }
