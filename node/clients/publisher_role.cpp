@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/feature_list.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/clients/subscriptions.h"
 #include "node/message/delivery_mark.h"
@@ -39,7 +38,7 @@ PublisherTraits PublisherRole::begin_batch(bool is_transaction) {
   if (deliveries_ == nullptr || !deliveries_->has_delivered()) return of_connection();
   if (is_transaction && deliveries_->kept_count() != 0) return {mover};
   // A leader of release 0.8.0 marks no deliveries, so any of these messages may be a job's retry.
-  if (!caller_.broker().catalogue().has_flag(Feature::lasting_transfers)) return {mover};
+  if (!has_lasting_transfers(caller_.broker())) return {mover};
   deliveries_->each_held_queue([this](metadata::QueueUid uid) {
     if (std::ranges::count(held_queues_, uid) == 0) held_queues_.push_back(uid);
   });

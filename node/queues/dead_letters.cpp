@@ -101,7 +101,9 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   Departure way = owner_.depart(queue, message, reason, false);
   const bool reached_some = leave_out_reached({def.uid, message.position}, way);
   if (!def.delays) {
-    retried_.awaited.remove(def.uid, message.position);  // The route may have changed.
+    for (const auto uid : retried_.awaited.targets_of(def.uid, message.position))
+      if (std::ranges::none_of(way.targets, [uid](const auto& to) { return to->def().uid == uid; }))
+        retried_.awaited.remove(def.uid, message.position, uid);  // The route has changed.
     note_held({def.uid, message.position}, way);
   }
   // An unroutable delayed message is dropped.
@@ -200,6 +202,14 @@ TargetLines* DeadLetters::lines_of(metadata::QueueUid source, LetterStrategy str
   const auto queue = strategy >= LetterStrategy::kept ? queues_.queue(source) : nullptr;
   if (!queue) return nullptr;
   return strategy == LetterStrategy::parcel ? parcel_lines_of(*queue) : target_lines_of(*queue);
+}
+
+std::uint64_t DeadLetters::owed(metadata::QueueUid source, metadata::QueueUid target) const {
+  std::uint64_t count = retried_.awaited.count(source, target);
+  for (const LetterStrategy strategy : {LetterStrategy::kept, LetterStrategy::parcel})
+    if (const TargetLines* const lines = lines_of(source, strategy))
+      count += lines->owed_to(target);
+  return count;
 }
 
 bool DeadLetters::leave_out_waiting(const metadata::QueueDef& source, Position position,
@@ -359,7 +369,7 @@ void DeadLetters::on_refused(LetterRun& run, metadata::QueueUid target) {
                           (spares_live || is_doubted || (part.is_durable && !is_full));
   if (!is_awaited && run.strategy() != LetterStrategy::kept) return tell_dropped(run.source());
   if (is_down(target)) waits_.down.emplace(run.source(), target);
-  if (is_awaited)
+  if (lines_of(run.source(), run.strategy()) == nullptr)
     for (const std::uint32_t number : part.batch->rejected)
       retried_.awaited.add(run.source(), run.letters()[number].position, target);
   run.fail_refused(target);

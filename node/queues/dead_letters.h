@@ -61,6 +61,9 @@ class DeadLetters {
   void retry_returned() { retry_unless(waits_.down, std::bind_front(&DeadLetters::is_down, this)); }
   /// The full queue that has just refused messages of a restore which `source` keeps; 0 = none.
   metadata::QueueUid refuser_of_restored(metadata::QueueUid source) const;
+  /// The number of messages that a queue of this node has routed to `target`, and still keeps for
+  /// it. A dead letter counts once the target has refused it, or is held.
+  std::uint64_t owed(metadata::QueueUid source, metadata::QueueUid target) const;
   /// The queue was deleted, or another node leads it.
   enum class Why : std::uint8_t { deleted, deposed };
   void forget(metadata::QueueUid queue, Why why);

@@ -39,6 +39,10 @@ class LettersByTarget {
     at->second.erase(position, position + 1);
     if (at->second.empty()) sets_.erase(at);
   }
+  std::uint64_t count(metadata::QueueUid source, std::uint64_t target) const {
+    const auto at = sets_.find({source, target});
+    return at == sets_.end() ? 0 : at->second.count();
+  }
   void remove_all(metadata::QueueUid source) {
     sets_.erase(sets_.lower_bound({source, 0}), sets_.lower_bound({source + 1, 0}));
   }

@@ -59,7 +59,7 @@ class QueuesOwner {
   virtual void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) = 0;
   /// The queue may have changed its size, or this node has begun or ceased to serve it.
   virtual void size_changed(metadata::QueueUid) = 0;
-  /// As QueueHost::may_owe.
+  /// As TransferHost::may_owe.
   virtual void may_owe(metadata::QueueUid uid) = 0;
   /// This node has begun to take a replicated queue over, and has not pumped it yet.
   virtual void takes_over(metadata::QueueUid uid) = 0;

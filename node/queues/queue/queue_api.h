@@ -476,6 +476,8 @@ class TransferHost {
   virtual ~TransferHost() = default;
   /// Whether the feature flag lasting_transfers is enabled.
   virtual bool has_lasting_transfers() const { return true; }
+  /// The queue has messages for other queues, or settlements that may give it some.
+  virtual void may_owe(metadata::QueueUid) {}
   /// Whether the next leader would store some of the queue's dead letters in flight a second time.
   virtual bool may_repeat_letters(metadata::QueueUid) const { return true; }
   /// Whether this node has current metadata without the queue. A declaration may still be on its way for the time of a lease.
@@ -548,8 +550,6 @@ class QueueHost : public PeerView, public TransferHost {
   virtual void note_given_up(const metadata::QueueDef&) {}
   /// QueueStats may have changed. Told once; then not before Queue::looked_at().
   virtual void figures_changed(metadata::QueueUid) = 0;
-  /// The queue has messages for other queues, or settlements that may give it some.
-  virtual void may_owe(metadata::QueueUid) {}
   /// The queue's life is over: last consumer of an auto-delete queue went, or x-expires passed.
   virtual void want_delete(QueueEndpoint& queue, std::string_view reason) = 0;
   /// Whether the cluster serves no clients, and these records come from one. The queue must refuse them.
