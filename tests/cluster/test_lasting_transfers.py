@@ -173,8 +173,7 @@ def test_the_letters_that_wait_on_another_node_count_as_messages_of_their_target
 def test_the_remainder_of_a_reply_queue_is(bed, is_sent):
     refuse_letters(bed)
     channel = bed.channel("n1", confirm=True)
-    arguments = {**TO_TARGET, "x-dead-letter-strategy": "at-least-once"}
-    queue = channel.queue_declare("", exclusive=True, arguments=arguments).method.queue
+    queue = channel.queue_declare("", exclusive=True, arguments=TO_TARGET).method.queue
     channel.basic_publish("", queue, "reply")
     channel.basic_reject(channel.basic_get(queue)[0].delivery_tag, requeue=False)
     channel.connection.close()

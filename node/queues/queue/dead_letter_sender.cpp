@@ -111,9 +111,9 @@ void DeadLetterSender::send_once(Dying dying, const Run& run) {
   if (dying.transfer) d.ticket = &ticket;
   const bool again = std::exchange(dying.sent_once, true);
   if (!again) count_death(dying.reason);
-  const bool may_wait = dying.held.logged || again || m.restore_mark() != 0 ||
-                        state_.host.holds_queues() ||
-                        (state_.leads && state_.host.has_other_members());
+  const bool may_wait =
+      dying.held.logged || again || m.restore_mark() != 0 || state_.host.holds_queues() ||
+      (state_.host.has_other_members() && (state_.leads || state_.host.has_lasting_transfers()));
   if (may_wait && state_.settings->dead_letter_exchange)
     dying.asked = state_.host.dead_letter_awaited(state_.queue, d, dying.reason);
   else if (state_.settings->dead_letter_exchange)
