@@ -15,9 +15,15 @@ namespace {
 
 constexpr Bound<std::size_t> kDebtorsPerSlice{"visited debtors", 256, 1};
 constexpr WorkUnits kDebtorVisitCost = kMicrosecondOfWork;
-constexpr std::uint64_t kDebtorBytes = 48;
 /// A node that cannot hear this one may not be suspected.
 constexpr Millis kPingPatienceMs = 3'000;
+
+/// Debtors come and go with single messages, so only whole blocks of them are charged.
+void charge_debtors(Broker& broker, MemoryCharge& charge, std::size_t debtors) {
+  constexpr std::size_t kDebtorBytes = 48, kDebtorsPerBlock = 256;
+  charge.set(broker.memory().account(MemoryUse::connections),
+             (debtors - debtors % kDebtorsPerBlock) * kDebtorBytes);
+}
 
 /// The routes that a command removes.
 struct RemovedRoutes {
@@ -113,7 +119,7 @@ void DebtInquiries::answer(const metadata::Command& removal, Done done) {
 
 void DebtInquiries::note_debtor(metadata::QueueUid uid) {
   if (!debtors_.insert(uid).second) return;
-  charge_.set(broker_.memory().account(MemoryUse::connections), debtors_.size() * kDebtorBytes);
+  charge_debtors(broker_, charge_, debtors_.size());
 }
 
 /// Visits the next debtors, and forgets those that have paid. Returns true if there are more.
@@ -127,7 +133,7 @@ bool DebtInquiries::visit_debtors(metadata::QueueUid& behind,
     broker_.work().budget().pay(kDebtorVisitCost);
     at = debtors_.upper_bound(behind);
   }
-  charge_.set(broker_.memory().account(MemoryUse::connections), debtors_.size() * kDebtorBytes);
+  charge_debtors(broker_, charge_, debtors_.size());
   return at != debtors_.end();
 }
 
