@@ -307,6 +307,9 @@ def test_the_waiting_part_of_a_deleted_target_is_dropped(bed):
     commit_with_a_waiting_part(bed).leave()
     bed.ctl("n2", "delete_queue", "parcels")
     declare(bed, "n2", "parcels")
+    remainder, = (name for name in column(bed, "n1", "messages") if name.endswith("-parcels"))
+    until(lambda: column(bed, "n1", "messages")["jobs"] == 0, "the job is settled")
+    bed.ctl("n2", "delete_queue", remainder)
     await_rest(bed, "n1")
     eq(column(bed, "n1", "messages"), {"jobs": 0, "bills": 1, "parcels": 0})
 

@@ -171,17 +171,18 @@ def test_the_letters_that_wait_on_another_node_count_as_messages_of_their_target
 
 @case(weight=6, oracle=False, steady=False, table={"sent": True, "discarded": False})
 def test_the_remainder_of_a_reply_queue_is(bed, is_sent):
-    refuse_letters(bed)
+    bed.channel("n3").queue_declare("target", durable=True, arguments={"x-replicas": 1})
+    fail(bed, "n3", "target")
     channel = bed.channel("n1", confirm=True)
     queue = channel.queue_declare("", exclusive=True, arguments=TO_TARGET).method.queue
-    channel.basic_publish("", queue, "reply")
+    channel.basic_publish("", queue, "reply", PERSISTENT)
     channel.basic_reject(channel.basic_get(queue)[0].delivery_tag, requeue=False)
     channel.connection.close()
     name, = set(lengths(bed, "n2")) - {"target"}
     check(name.startswith("amq.deleted-"), name)
     if not is_sent:
         eq(bed.channel("n2").queue_delete(name).method.message_count, 1)
-    bed.ctl("n1", "clear_policy", "discs")
+    bed.ctl("n3", "retry_queue", "target")
     await_lengths(bed, {"target": 1 if is_sent else 0})
 
 
