@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "node/control/admin.h"
+#include "node/control/messages/work_shell.h"
 
 namespace warren::server {
 
@@ -17,30 +17,27 @@ class ArrivalCheck final : public broker::Publisher {
  public:
   using Done = std::function<void(Arrival)>;
 
-  /// `done` must keep `call` alive.
-  ArrivalCheck(const AdminCall& call, metadata::QueueUid target, Done done)
-      : call_(call), target_(target), done_(std::move(done)) {}
+  /// `done` must keep `shell` alive.
+  ArrivalCheck(WorkShell& shell, metadata::QueueUid target, Done done)
+      : shell_(shell), target_(target), done_(std::move(done)) {}
 
   void on_settled(broker::PublishBatch& batch) override {
-    if (!call_.app_runs()) return done_(Arrival::unreachable);
+    const broker::Broker* broker = shell_.running_broker();
+    if (broker == nullptr) return done_(Arrival::unreachable);
     if (!batch.rejected.empty() || batch.lost) {
-      const bool exists = call_.broker().catalogue().find_queue(target_) != nullptr;
+      const bool exists = broker->catalogue().find_queue(target_) != nullptr;
       return done_(exists ? Arrival::refused : Arrival::queue_gone);
     }
     // The target is still going through its publishes, so it is asked after this turn.
-    call_.node.loop().background_tasks().add("arrival_check",
-                                             [&call = call_, uid = target_, done = done_] {
-                                               ask(call, uid, done);
-                                               return false;
-                                             });
+    shell_.defer([&shell = shell_, uid = target_, done = done_] { ask(shell, uid, done); });
   }
 
  private:
-  static void ask(const AdminCall& call, metadata::QueueUid uid, const Done& done) {
-    if (!call.app_runs()) return done(Arrival::unreachable);
-    call.node.loop().want_turn();
-    const auto* def = call.broker().catalogue().find_queue(uid);
-    const auto target = def == nullptr ? nullptr : call.broker().endpoint(def->vhost, def->name);
+  static void ask(const WorkShell& shell, metadata::QueueUid uid, const Done& done) {
+    broker::Broker* broker = shell.running_broker();
+    if (broker == nullptr) return done(Arrival::unreachable);
+    const auto* def = broker->catalogue().find_queue(uid);
+    const auto target = def == nullptr ? nullptr : broker->endpoint(def->vhost, def->name);
     if (!target || target->def().uid != uid) return done(Arrival::queue_gone);
     // A durable queue keeps what it has confirmed, even if its node fails now.
     const bool lasts = def->moves() || (def->durable && !def->exclusive);
@@ -51,7 +48,7 @@ class ArrivalCheck final : public broker::Publisher {
     });
   }
 
-  const AdminCall& call_;
+  WorkShell& shell_;
   const metadata::QueueUid target_;
   const Done done_;
 };

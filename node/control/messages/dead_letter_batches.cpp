@@ -172,7 +172,7 @@ class LetterSending final : public LetterWork {
     const auto done = [this, self = shared_from_this(), index = at_,
                        uid = target.def().uid](Arrival arrival) { settle(index, uid, arrival); };
     auto batch =
-        send_taken(call_, queue_.lock(), holder_, target, {{position(), std::move(record)}}, done);
+        send_taken(*this, queue_.lock(), holder_, target, {{position(), std::move(record)}}, done);
     if (const auto open = unconfirmed_.find(at_); open != unconfirmed_.end())
       open->second = std::move(batch);
   }

@@ -5,11 +5,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <charconv>
 #include <chrono>
 
 #include "node/control/admin.h"
+#include "node/control/messages/work_shell.h"
 
 namespace warren::server {
 
@@ -35,7 +37,7 @@ inline std::optional<broker::Position> position_of(std::string_view id, metadata
 }
 
 /// Runs the steps of a call between turns of the loop until the time is up.
-class QueueWork : public std::enable_shared_from_this<QueueWork> {
+class QueueWork : public WorkShell, public std::enable_shared_from_this<QueueWork> {
  public:
   QueueWork(const AdminCall& call, metadata::QueueUid uid, const char* cause)
       : QueueWork(call, uid, cause, call.node.settings().cluster.status_timeout_ms) {}
@@ -45,11 +47,10 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
         uid_(uid),
         cause_(cause),
         until_(call.node.loop().steady_ms() + call.within(most) * 7 / 10) {}
-  virtual ~QueueWork() = default;
   QueueWork(const QueueWork&) = delete;
   QueueWork& operator=(const QueueWork&) = delete;
 
-  void go_on() {
+  void go_on() override {
     call_.node.loop().background_tasks().add(cause_, [self = shared_from_this()] {
       if (!self->call_.app_runs()) self->on_queue_lost();
       if (self->call_.sink->closed() || !self->call_.goes_on()) return false;
@@ -77,10 +78,20 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
   /// Called when the work ends because this node has ceased to serve the queue.
   virtual void on_queue_lost() {}
 
-  bool time_is_over() const { return call_.node.loop().steady_ms() >= until_; }
+  broker::Broker* running_broker() const override {
+    return call_.app_runs() ? &call_.broker() : nullptr;
+  }
+  std::shared_ptr<const void> keep_alive() override { return shared_from_this(); }
+  void defer(std::function<void()> work) override {
+    boost::asio::post(call_.node.loop().io(), [self = shared_from_this(), work = std::move(work)] {
+      if (self->call_.app_runs()) self->call_.node.loop().want_turn();
+      work();
+    });
+  }
+  bool time_is_over() const override { return call_.node.loop().steady_ms() >= until_; }
   /// Waits for a body to be read from disc. Most reads come from a cache, so the first pause is
   /// short.
-  bool wait_for_it() {
+  bool wait_for_it() override {
     const auto timer = std::make_shared<boost::asio::steady_timer>(call_.node.loop().io(), pause_);
     pause_ = std::min(2 * pause_, kLongestPause);
     timer->async_wait([timer, self = shared_from_this()](boost::system::error_code cancelled) {

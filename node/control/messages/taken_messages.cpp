@@ -1,6 +1,5 @@
 #include "node/control/messages/taken_messages.h"
 
-#include <boost/asio/post.hpp>
 #include <utility>
 
 #include "node/clients/transaction_commit.h"
@@ -16,35 +15,34 @@ Arrival arrival_of_commit(broker::CommitResult result) {
 
 }  // namespace
 
-bool moves_atomically(const AdminCall& call, const metadata::QueueDef& source,
+bool moves_atomically(broker::Broker& broker, const metadata::QueueDef& source,
                       const metadata::QueueDef& target) {
   return broker::AtomicCommit::takes_part(source) &&
-         broker::AtomicCommit::can_receive(call.broker().queues(), target);
+         broker::AtomicCommit::can_receive(broker.queues(), target);
 }
 
-broker::PublishBatchRef send_taken(const AdminCall& call,
-                                   const std::shared_ptr<broker::Queue>& source,
+broker::PublishBatchRef send_taken(WorkShell& shell, const std::shared_ptr<broker::Queue>& source,
                                    broker::HolderId holder, broker::QueueEndpoint& target,
                                    std::vector<TakenMessage> messages, ArrivalCheck::Done done) {
+  broker::Broker& broker = *shell.running_broker();
   const metadata::QueueUid uid = target.def().uid;
-  for (const TakenMessage& message : messages)
-    call.broker().flow().count_bytes(message.record->size());
-  if (moves_atomically(call, source->def(), target.def())) {
-    const auto commit = broker::make_atomic_commit(call.broker());
+  for (const TakenMessage& message : messages) broker.flow().count_bytes(message.record->size());
+  if (moves_atomically(broker, source->def(), target.def())) {
+    const auto commit = broker::make_atomic_commit(broker);
     broker::CommitSettlement removal{holder, broker::Settle::ack, {}};
     for (TakenMessage& message : messages) {
       commit->add(std::move(message.record), {&uid, 1});
       removal.positions.push_back(message.position);
     }
     commit->settle(source, {std::move(removal)}, true);
-    commit->start([&node = call.node, done = std::move(done)](broker::CommitResult result) {
+    commit->start([&shell, done = std::move(done)](broker::CommitResult result) {
       // The queue that answers must not be called.
-      boost::asio::post(node.loop().io(), [done, result] { done(arrival_of_commit(result)); });
+      shell.defer([done, result] { done(arrival_of_commit(result)); });
     });
     return nullptr;
   }
   broker::PublishBatchRef batch(
-      new broker::PublishBatch(std::make_shared<ArrivalCheck>(call, uid, std::move(done))));
+      new broker::PublishBatch(std::make_shared<ArrivalCheck>(shell, uid, std::move(done))));
   batch->block = std::move(messages.front().record);
   batch->count = 1;
   batch->traits.role = broker::PublisherTraits::Role::mover;
