@@ -164,6 +164,14 @@ TEST_F(LawTest, ACalmClusterAnswersABulkCommitInTwoSeconds) {
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(LawTest, AMovePushesNoMessageOutOfAFullTarget) {
+  history.queues[1].limit = Queue::Limit::length;
+  history.accounts[1].discarded = 1;
+  EXPECT_EQ(broken(), "");
+  queue().moved_to = 1;
+  EXPECT_EQ(broken(), "counters-agree");
+}
+
 TEST_F(LawTest, ABackupOfAFlowHasAMessageInOneOfItsQueues) {
   queue().shovelled_to = 1;
   publish(5);

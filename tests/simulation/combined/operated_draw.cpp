@@ -58,6 +58,7 @@ class OperatedFlowDraw {
       case Act::import_target: return add_imports_with_binary_bindings();
       case Act::inert_source: return add_inert_imports();
       case Act::change_retention: return add_changes_of_retention();
+      case Act::full_target: return make_target_full();
       case Act::large_letter: return add_large_letter();
       case Act::two_priorities: return add_bulk_commits();
       case Act::auto_delete_source: return make_jobs_auto_delete();
@@ -105,8 +106,15 @@ class OperatedFlowDraw {
 
   void add_move() {
     source().workers = target().workers;
-    delay_workers(source()).loses_messages_to_operator = true;
-    target().keys = {6};  // No publisher has this key.
+    queue(delay_workers(source())).moved_to = target().id;
+  }
+
+  /// Only purges make room in the target, because a message that a worker returns may exceed it.
+  void make_target_full() {
+    queue(target()).limit = Queue::Limit::length;
+    target().workers.front().starts_after = 3'600 * kSecond;
+    add_request(target(), Request::Kind::purge);
+    add_fault(Fault::Kind::crash);
   }
 
   void add_fault(Fault::Kind kind) { plan_.faults.push_back(kind); }

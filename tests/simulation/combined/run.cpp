@@ -158,6 +158,8 @@ class Run {
       for (const QueuePlan& queue : flow.queues) {
         if (queue.failure != QueuePlan::Failure::never)
           api_users_.push_back(make_rescuer(scene_, queue.id));
+        if (const Queue& source = plan_.queues[queue.id]; source.moved_to)
+          api_users_.push_back(make_bulk_mover(scene_, source, plan_.queues[*source.moved_to]));
         if (queue.is_paused) api_users_.push_back(make_pauser(scene_, queue.id));
         if (queue.loses_messages_to_operator) api_users_.push_back(make_mover(scene_, queue.id));
       }

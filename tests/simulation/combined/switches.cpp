@@ -73,6 +73,8 @@ constexpr auto kSwitchTable = std::to_array<Switch>({
     {Way::shovel, Act::stream_target},
     {Way::move, Act::none},
     {Way::move, Act::fail},
+    {Way::move, Act::stream_target},
+    {Way::move, Act::full_target},
 });
 
 }  // namespace
@@ -104,6 +106,7 @@ std::string Switch::name() const {
                              "import_target",
                              "inert_source",
                              "change_retention",
+                             "full_target",
                              "large_letter",
                              "two_priorities",
                              "auto_delete_source"};

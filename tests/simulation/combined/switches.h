@@ -39,6 +39,7 @@ enum class Act : std::uint8_t {
   import_target,
   inert_source,
   change_retention,
+  full_target,
   large_letter,
   two_priorities,
   auto_delete_source,

@@ -41,8 +41,11 @@ void check_account_of(const Evidence& evidence, QueueId id, Verdict& verdict) {
   expect("acknowledged", &Account::settled, count_delivered(evidence, id, is_acknowledged), true);
   expect("dead-lettered", &Account::dead_lettered, letters, queue.dead_letter_queue.has_value());
   expect("purged", &Account::purged, 0, std::ranges::any_of(history.requests, purges));
+  // The target of a move gets no other messages, and a move pushes none out.
+  const bool takes_moves =
+      std::ranges::count(history.queues, std::optional(id), &Queue::moved_to) != 0;
   expect("discarded", &Account::discarded, 0,
-         !queue.dead_letter_queue && evidence.may_drop(id, {}));
+         !queue.dead_letter_queue && !takes_moves && evidence.may_drop(id, {}));
 }
 
 /// The cancellation that comes with an outage is not the consumer's choice.

@@ -79,6 +79,7 @@ struct Queue {
   /// This queue also gets the dead letters whose keys are even.
   std::optional<QueueId> letter_queue_of_even_keys{};
   std::optional<QueueId> shovelled_to{};
+  std::optional<QueueId> moved_to{};  ///< The operator moves its messages, and allows no drops.
 };
 
 /// The limits that a policy or a version of the arguments gives to a queue. 0 means no limit.

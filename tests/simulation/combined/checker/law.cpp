@@ -16,7 +16,8 @@ std::vector<Places> branches_of(const History& history, QueueId entry, const Mes
   Places places{entry};
   for (std::size_t n = 0; n < places.size(); ++n) {
     const Queue& queue = history.queues[places[n]];
-    for (const std::optional<QueueId> next : {queue.dead_letter_queue, queue.shovelled_to})
+    for (const std::optional<QueueId> next :
+         {queue.dead_letter_queue, queue.shovelled_to, queue.moved_to})
       if (next) places.push_back(*next);
   }
   const auto second = history.queues[entry].letter_queue_of_even_keys;

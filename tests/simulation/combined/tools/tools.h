@@ -11,6 +11,8 @@ namespace warren::simulation::combined {
 std::unique_ptr<ApiUser> make_pauser(Scene& scene, QueueId queue);
 /// Removes messages of the queue, moves them to other queues, or sends its dead letters back.
 std::unique_ptr<ApiUser> make_mover(Scene& scene, QueueId queue);
+/// Moves all ready messages of the source to the target, again and again.
+std::unique_ptr<ApiUser> make_bulk_mover(Scene& scene, const Queue& source, const Queue& target);
 /// Lists, cancels and releases the delayed messages of the flow. In the finish, it releases all.
 std::unique_ptr<ApiUser> make_delay_operator(Scene& scene, const Flow& flow);
 /// Asks for the listings and figures of random queues, and exports the definitions.
