@@ -114,7 +114,7 @@ class OperatedFlowDraw {
     queue(target()).limit = Queue::Limit::length;
     target().workers.front().starts_after = 3'600 * kSecond;
     add_request(target(), Request::Kind::purge);
-    add_fault(Fault::Kind::crash);
+    prng_.chance(1, 3) ? add_fault(Fault::Kind::crash) : add_refusals();
   }
 
   void add_fault(Fault::Kind kind) { plan_.faults.push_back(kind); }
@@ -179,10 +179,14 @@ class OperatedFlowDraw {
   }
 
   /// The target refuses publishes while one of the three nodes is down.
-  void make_refusing() {
+  void add_refusals() {
     plan_.layout = {3};
     target().neutral_policy["min-confirm-discs"] = 3;
     add_fault(Fault::Kind::stop);
+  }
+
+  void make_refusing() {
+    add_refusals();
     add_deletions_if_empty();
   }
 
