@@ -130,7 +130,7 @@ bool MessageWriter::waits_for_bindings() {
   const bool doubts = !freshness.is_current && route_->reply_token.empty() &&
                       !(exchange_.empty() && env.lacks_majority());
   if (!doubts || !freshness.is_worth_waiting) [[likely]] {
-    doubts_bindings_ = doubts;
+    checks_.doubts_bindings = doubts;
     const auto since = std::exchange(outage_.awaits_bindings_since, std::nullopt);
     if (since && env.steady_ms() - *since >= OrderGuard::kLateMs && caller_.connection() != nullptr)
       caller_.connection()->note_long_wait();
@@ -152,7 +152,7 @@ bool MessageWriter::needs_current_bindings(const Route& route) const {
 
 bool MessageWriter::is_route_in_doubt() const {
   return (route_->unsure && unroutable_ == IfUnroutable::drop) ||
-         (doubts_bindings_ && (route_->unreachable || needs_current_bindings(*route_)));
+         (checks_.doubts_bindings && (route_->unreachable || needs_current_bindings(*route_)));
 }
 
 Result<void> MessageWriter::check_confirmable(std::string_view props) {

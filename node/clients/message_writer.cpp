@@ -215,7 +215,7 @@ MessageWriter::Outcome MessageWriter::finish() {
   }
   if (routed_at_ != caller_.broker().route_version(caller_.vhost())) [[unlikely]]
     leave_out_deleted();
-  if (!doubts_bindings_ || !needs_current_bindings(*route_)) [[likely]]
+  if (!checks_.doubts_bindings || !needs_current_bindings(*route_)) [[likely]]
     return hand_over(*route_);
   if (outage_.is_unconfirmed) {
     batch_->reject(batch_->count, 0, RefusalReason::unconfirmable);

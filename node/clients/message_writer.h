@@ -103,7 +103,7 @@ class MessageWriter final {
     return check_holds();
   }
   /// From now on, a held queue is no error of route() and begin(). The protocol asks held_by().
-  void leave_holds_to_protocol() { enforces_holds_ = false; }
+  void leave_holds_to_protocol() { checks_.enforces_holds = false; }
   /// A held queue of the message; 0 = none. A route that depends on the properties is known after
   /// begin(). Requires: has_route().
   metadata::QueueUid held_by() const {
@@ -219,6 +219,10 @@ class MessageWriter final {
     std::optional<Millis> awaits_bindings_since;
     std::shared_ptr<PublisherOrder> order;  // null until it is needed
   };
+  struct RouteChecks {
+    bool enforces_holds{true};
+    bool doubts_bindings{false};  // as waits_for_bindings() last found
+  };
   /// The record that is being written. Until it is finished, its native section counts as body.
   struct OpenRecord {
     std::uint64_t body_size{0}, body_left{0};
@@ -232,7 +236,7 @@ class MessageWriter final {
   };
 
   Result<void> check_holds() {
-    if (const metadata::QueueUid held = held_by(); held != 0 && enforces_holds_) [[unlikely]]
+    if (const metadata::QueueUid held = held_by(); held != 0 && checks_.enforces_holds) [[unlikely]]
       return caller_.held_error(held);
     return {};
   }
@@ -281,9 +285,8 @@ class MessageWriter final {
   std::size_t last_large_{0};  // size of the last complete record above kBlockMax
   std::string exchange_, key_, topic_;
   IfUnroutable unroutable_{IfUnroutable::drop};
-  bool enforces_holds_{true};
-  bool doubts_bindings_{false};  // as waits_for_bindings() last found
-  Route own_route_;              // of a message whose route may not be cached
+  RouteChecks checks_;
+  Route own_route_;  // of a message whose route may not be cached
   const Route* route_{nullptr};
   std::uint64_t routed_at_{0};  // Broker::route_version when the message began
   CheckedProperties checked_;

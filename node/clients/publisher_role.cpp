@@ -35,14 +35,31 @@ bool PublisherRole::is_settling() const {
 PublisherTraits PublisherRole::begin_batch(bool is_transaction) {
   using enum PublisherTraits::Role;
   held_queues_.clear();
-  if (deliveries_ == nullptr || !deliveries_->has_delivered()) return of_connection();
+  if (deliveries_ == nullptr || deliveries_->next_tag_ == 1) return of_connection();
   if (is_transaction && deliveries_->kept_count() != 0) return {mover};
   // A leader of release 0.8.0 marks no deliveries, so any of these messages may be a job's retry.
   if (!has_lasting_transfers(caller_.broker())) return {mover};
-  deliveries_->each_held_queue([this](metadata::QueueUid uid) {
-    if (std::ranges::count(held_queues_, uid) == 0) held_queues_.push_back(uid);
-  });
+  constexpr std::size_t kOldestDeliveries = 1'024;  // A worker begins with these.
+  const auto& unacked = deliveries_->unacked_;
+  const QueueEndpoint* last = nullptr;
+  for (std::size_t n = 0; n < std::min(unacked.size(), kOldestDeliveries); ++n) {
+    const QueueEndpoint* const queue = unacked[n].queue;
+    if (queue == nullptr || queue == last) continue;
+    last = queue;
+    if (std::ranges::count(held_queues_, queue->def().uid) == 0)
+      held_queues_.push_back(queue->def().uid);
+  }
   return {consumer, of_connection().is_stomp};
+}
+
+PublisherTraits PublisherRole::begin_commit() {
+  PublisherTraits traits = begin_batch(true);
+  if (!held_queues_.empty()) traits.role = PublisherTraits::Role::worker;
+  return traits;
+}
+
+bool PublisherRole::holds_deliveries() const {
+  return deliveries_ != nullptr && deliveries_->unacked_.size() != deliveries_->settled_inside_;
 }
 
 void PublisherRole::note_target(PublisherTraits& traits, metadata::QueueUid queue) const {
@@ -54,8 +71,7 @@ std::optional<std::string> PublisherRole::properties_to_hold(std::string_view pr
                                                              const NativeSection* native) const {
   const std::optional<NativeSection> section = native ? std::optional(*native) : std::nullopt;
   const bool is_stomp = of_connection().is_stomp;
-  const bool needs_mark =
-      deliveries_ != nullptr && deliveries_->holds_any() && !has_delivery_mark(props, section);
+  const bool needs_mark = holds_deliveries() && !has_delivery_mark(props, section);
   if ((!needs_mark && !is_stomp) || !may_have_message_id(props, section)) return std::nullopt;
   auto properties = amqp::decode_properties(props);
   if (!properties) return std::nullopt;

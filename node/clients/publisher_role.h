@@ -26,6 +26,9 @@ class PublisherRole {
   PublisherTraits begin_batch(bool is_transaction);
   /// Updates the traits of that batch for a queue that it goes to.
   void note_target(PublisherTraits& traits, metadata::QueueUid queue) const;
+  /// Returns the traits of an atomic commit. Its targets are not known yet, so a channel that holds
+  /// any delivery counts as a worker.
+  PublisherTraits begin_commit();
   /// Whether a publish can overtake an earlier settlement of its channel.
   bool is_settling() const;
 
@@ -37,6 +40,7 @@ class PublisherRole {
  private:
   /// The traits that stay the same for a connection.
   PublisherTraits of_connection() const;
+  bool holds_deliveries() const;
 
   const Caller& caller_;
   const Subscriptions* deliveries_{nullptr};

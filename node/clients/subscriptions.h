@@ -128,17 +128,6 @@ class Subscriptions final : private SessionDebts::Holdings {
     return note(*consumer.queue_, consumer.holder_, delivery, consumer.no_ack_,
                 consumer.shared_limit_);
   }
-  bool has_delivered() const { return next_tag_ != 1; }
-  bool holds_any() const { return unacked_.size() != settled_inside_; }
-  /// Calls `each(uid)` at least once for the queue of each of the oldest unacknowledged deliveries.
-  template <class F>
-  void each_held_queue(const F& each) const {
-    constexpr std::size_t kOldest = 1'024;
-    const QueueEndpoint* last = nullptr;
-    for (std::size_t n = 0; n < std::min(unacked_.size(), kOldest); ++n)
-      if (const QueueEndpoint* queue = unacked_[n].queue; queue != nullptr && queue != last)
-        each((last = queue)->def().uid);
-  }
   /// Returns a delivery tag for a message that does not come from a queue.
   std::uint64_t take_tag() { return next_tag_++; }
 
@@ -208,6 +197,7 @@ class Subscriptions final : private SessionDebts::Holdings {
  private:
   friend class AbandonedConsumers;
   friend class LongSettlement;
+  friend class PublisherRole;
   friend class Subscription;
   friend class TransactionCommit;
 

@@ -20,15 +20,6 @@ void release_large_bodies(KeptPublishes& messages) {
       kept.block = copy_record(MessageView(kept.block->data()), {.without_content = true});
 }
 
-/// The targets are not known yet, so a channel that holds any delivery counts as a worker.
-PublisherTraits traits_of_commit(const TransactionCommit::Links& links) {
-  PublisherRole role(links.caller);
-  role.watch(links.deliveries);
-  PublisherTraits traits = role.begin_batch(true);
-  links.deliveries.each_held_queue([&](metadata::QueueUid uid) { role.note_target(traits, uid); });
-  return traits;
-}
-
 }  // namespace
 
 /// The failures that RabbitMQ also reports begin with its words, which programs may look for.
@@ -167,7 +158,8 @@ bool TransactionCommit::take_settlements() {
   if (source) {
     atomic_->settle(source, std::move(settlements));
   } else {
-    atomic_->set_publisher(links_.writer.order().shared_from_this(), traits_of_commit(links_));
+    atomic_->set_publisher(links_.writer.order().shared_from_this(),
+                           links_.writer.role().begin_commit());
   }
   return true;
 }

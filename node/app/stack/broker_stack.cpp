@@ -18,7 +18,6 @@ void BrokerStack::assemble(const Links& links, std::unique_ptr<queue_logs::Queue
   stores_ = std::make_unique<queue_logs::StoredQueues>(links.store, *journal_, groups_.get(),
                                                        links.pages);
   broker_ = std::make_unique<broker::Broker>(links.env, std::move(options));
-  groups_->count_fingerprints_in(broker_->memory().shared_account(MemoryUse::fingerprints));
   broker_->begin_boot();
   broker_->clients().rooms().requests().set_limit(outage_wait_ms);
 }

@@ -50,15 +50,12 @@ class QueueGroups : private broker::CopyOwner {
     std::uint64_t incarnation{0};
     /// Empty, unless a simulator's oracle reads along in a subclass of CopyMachine.
     CopyFactory make_copy{};
+    /// Returns the account of the copies' fingerprints, and keeps it alive. It may be empty.
+    std::function<MemoryAccount*()> fingerprints{};
   };
   explicit QueueGroups(Links links);
   ~QueueGroups() override;
 
-  /// Order: before the first machine is made.
-  void count_fingerprints_in(std::shared_ptr<MemoryAccount> account) {
-    options_.fingerprints = account.get();
-    fingerprints_ = std::move(account);
-  }
   /// For groups found on disc, and for new ones.
   std::unique_ptr<replica::StateMachine> make_machine(storage::GroupUid uid);
   /// Both exist from here on. Requires: the catalogue is complete.
@@ -167,7 +164,6 @@ class QueueGroups : private broker::CopyOwner {
   void forget_left();
 
   Links links_;
-  std::shared_ptr<MemoryAccount> fingerprints_;  ///< outlives the ledgers below
   replica::ReplicaNode* replica_{nullptr};
   std::unique_ptr<GroupsOwner> owner_;  ///< null before start()
   std::unique_ptr<GroupMembers> members_;
