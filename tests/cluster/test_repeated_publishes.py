@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import operator
 import re
 import time
 
@@ -72,6 +73,13 @@ def delayed(bed):
     channel.exchange("later", "x-delayed-message", {"x-delayed-type": "direct"}, durable=True)
     channel.bind("q", "later", "q")
     return channel
+
+
+def fingerprint_memory(bed, node):
+    """The use and the share in megabytes."""
+    text = bed.ctl(node, "memory_breakdown", "--unit", "mb", tool="rabbitmq-diagnostics").text
+    line = next(line for line in text.splitlines() if "fingerprints uses" in line)
+    return [float(number) for number in re.findall(r"\d+(?:\.\d+)?", line)][:2]
 
 
 def set_window(bed, value, code=0):
@@ -216,12 +224,22 @@ def test_the_fingerprints_of_many_queues_keep_to_their_share(bed):
         channel.publish("amq.fanout", "", "m", named(str(number)))
         while channel.published % 50 == 0 and channel.wait("basic.ack").delivery_tag < channel.published:
             pass
+    until(lambda: 0 < operator.truediv(*fingerprint_memory(bed, "n1")) <= 1, "the use is within the share",
+          last=lambda: fingerprint_memory(bed, "n1"))
 
-    def megabytes():
-        text = bed.ctl("n1", "memory_breakdown", "--unit", "mb", tool="rabbitmq-diagnostics").text
-        line = next(line for line in text.splitlines() if "fingerprints uses" in line)
-        return [float(number) for number in re.findall(r"\d+(?:\.\d+)?", line)][:2]
-    until(lambda: 0 < megabytes()[0] <= megabytes()[1], "the use is within the share", last=megabytes)
+
+@case(weight=4, oracle=False)
+def test_each_copy_counts_its_fingerprints_until_the_window_ends(bed):
+    declare(bed, "n1", "q", {"x-max-length": 0})
+    bed.await_copies("n1")
+    set_window(bed, LONG_MS)
+    channel, count = confirming(bed), 5000
+    for number in range(count):
+        channel.publish("", "q", "m", named(str(number)))
+    eq(channel.wait_confirms()[1], set(), "refused messages")
+    until(lambda: all(fingerprint_memory(bed, node)[0] >= 0.1 for node in ALL), "24 bytes count for each")
+    bed.ctl("n1", "clear_policy", "window")
+    until(lambda: all(fingerprint_memory(bed, node)[0] < 0.05 for node in ALL), "the memory is free")
 
 
 @case(1, weight=40, long=True, oracle=False)

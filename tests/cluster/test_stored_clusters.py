@@ -138,6 +138,24 @@ def test_a_deduplication_window_and_the_results_of_commits_open_whole_from_relea
         eq([int(properties.message_id) for properties, _ in peek(bed, queue, len(numbers))], numbers, queue)
 
 
+@case(**ONE_HOST, table={"before_the_flags": False, "with_the_flags": True})
+def test_the_fingerprints_of_release_0_8_0_drop_no_job_that_a_worker_publishes_again(bed, has_flags):
+    open_archive(bed, "0.8.0", "queues")
+    if has_flags:
+        enable_flags_and_crash(bed, "0.8.0")
+    policy = bed.ctl("n1", "set_policy", "text", "^none$", '{"deduplication-window": "5"}', code=None)
+    eq(policy.returncode == 0, has_flags, "a number as a text needs the flag")
+    peek(bed, "window", 5)
+    channel = bed.channel("n1", confirm=True)
+    for number in range(10):
+        delivery, properties, body = until(lambda: (got := channel.basic_get("window"))[0] and got, "a job")
+        channel.basic_ack(delivery.delivery_tag)
+        if number == 0:  # like a job that was parked before the upgrade
+            properties.headers = {name: properties.headers[name] for name in ("x-deduplication-header", "ü")}
+        channel.basic_publish("", "window", body, properties)
+    peek(bed, "window", 5)
+
+
 def has_protocol_state(bed):
     bodies = [(b"%d." % size * size)[:size] for size in (20_000, 300_000, 5_000_000)]
     for queue, wanted in {"fan1": bodies[1:], "fan2": bodies, "fan3": bodies}.items():
