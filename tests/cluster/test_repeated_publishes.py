@@ -418,7 +418,7 @@ def test_messages_that_an_operator_moves_away_and_back_arrive(bed):
 @case(**ONE_NODE)
 def test_a_retry_arrives_although_its_transaction_is_not_atomic(bed):
     windowed(bed)
-    declare(bed, "n1", "audit", {"x-queue-type": "stream"})
+    wire(bed, "n1").declare("audit", exclusive=True)
     publish(bed, "n1", "job")
     worker = AmqpWorker(bed, "n1", "q")
     worker.take()
@@ -448,7 +448,7 @@ KEYED = {**PERSISTENT, "headers": {"x-deduplication-header": "report"}}
 @case(**ONE_NODE, table={"atomic": [], "not_atomic": ["audit"]})
 def test_a_commit_frees_the_key_of_the_job_that_it_settles(bed, further_targets):
     declare(bed, "n1", "q", BY_HEADER)
-    declare(bed, "n1", "audit", {"x-queue-type": "stream"})
+    wire(bed, "n1").declare("audit", exclusive=True)
     eq(confirming(bed).publish_confirmed("", "q", "job", KEYED), "ack")
     worker = AmqpWorker(bed, "n1", "q")
     for _ in range(3):
