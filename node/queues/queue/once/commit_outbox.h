@@ -86,10 +86,6 @@ class CommitOutbox {
   std::uint64_t decided_below(Position end, bool with_refused) const;
   std::uint64_t count() const { return open_ ? open_->parcels.size() : 0; }
   std::uint64_t bytes() const { return open_ ? open_->bytes : 0; }
-  /// The messages of decided commits that were routed to the target, and have not arrived.
-  std::uint64_t owed_to(metadata::QueueUid target) const {
-    return open_ ? open_->lines.owed_to(target) : 0;
-  }
   std::uint64_t waiting_commits() const { return open_ ? open_->refused : 0; }
   template <class F>
   void each_in(Range range, const F& f) const {
