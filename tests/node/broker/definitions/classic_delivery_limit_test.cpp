@@ -17,8 +17,7 @@ class ClassicDeliveryLimitTest : public testing::Test {
     EXPECT_TRUE(catalogue_.apply(put));
   }
   void enable_flag() {
-    metadata::PutCluster put{catalogue_.cluster()};
-    put.def.flags = {"fair_delivery_limit"};
+    const metadata::PutCluster put{{std::string(16, 'c'), "cluster", {"fair_delivery_limit"}}};
     ASSERT_TRUE(catalogue_.apply(put));
   }
   bool is_marked() const {

@@ -36,7 +36,7 @@ class SuspectTrialsTest : public QueueTest {
     jobs.reserve(kJobs);
     for (int n = 0; n < kJobs; ++n)
       jobs.push_back({.body = std::to_string(n),
-                      .priority = static_cast<std::uint8_t>(n % 3),
+                      .priority = static_cast<std::uint8_t>(settings_.max_priority ? n % 3 : 0),
                       .routing_key = std::to_string(n % 100)});
     publish(jobs);
     run();
@@ -53,8 +53,8 @@ class SuspectTrialsTest : public QueueTest {
     }
     const auto is_poison = [&poison](const Got& job) { return poison.contains(stoi(job.body)); };
     const auto crash = [&] {
-      advance(worker.crash_after_ms / 2);
-      advance(worker.crash_after_ms / 2);
+      for (Millis spent = 0; spent < worker.crash_after_ms; spent += 10 * kStepMs)
+        advance(10 * kStepMs);
       for (HolderId id = first; id < next_holder_; ++id) queue_->release(id);
       run();
       return false;
