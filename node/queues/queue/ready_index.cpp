@@ -39,6 +39,17 @@ void ReadyIndex::put_back(unsigned level, Range r) {
   added(level, r.end - r.first);
 }
 
+std::size_t ReadyIndex::restore_order_of_returned() {
+  std::size_t ranges = 0;
+  for (Level& level : levels_) {
+    if (!level.ahead) continue;
+    level.ahead->order.clear();
+    level.ahead->all.each([&level](const Range& r) { level.ahead->order.push_back(r); });
+    ranges += level.ahead->all.range_count();
+  }
+  return ranges;
+}
+
 void ReadyIndex::set_returns_first(bool returns_first) {
   returns_first_ = returns_first;
   is_sorting_ = !returns_first && std::ranges::any_of(levels_, [](const Level& l) { return l.ahead != nullptr; });

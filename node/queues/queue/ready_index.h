@@ -64,6 +64,8 @@ class ReadyIndex {
   void put_back(unsigned level, Position p);
   /// The same for a stretch. Requires: none of it is in.
   void put_back(unsigned level, Range r);
+  /// Orders the positions that are ahead by their arrival instead of their return. Returns the number of their ranges.
+  std::size_t restore_order_of_returned();
   /// Gives a position back behind all others of its level. `next` is the position of the next new message.
   void put_behind(unsigned level, Position p, Position next);
   /// Adds a stretch in its place that another leader or process may have delivered.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "node/queues/queue/returns/suspect_trials.h"
 #include "node/queues/queue/unready/unready_messages.h"
 
 namespace warren::broker {
@@ -45,6 +46,7 @@ void ReturnBacklog::settle(HeldRing& from, std::span<const Position> positions, 
 
 void ReturnBacklog::release(HeldRing held, Settle how) {
   if (held.empty()) return;
+  if (state_.trials) state_.trials->note_release(held);
   waiting_.push_back({std::move(held), how});
   go_on();
 }

@@ -201,8 +201,20 @@ void SuspectTrials::add_to_round(Client& client, const Holder& holder, Position 
     retrial_ = {holder.id, p, active_at_ + patience_ms_};
 }
 
+void SuspectTrials::note_release(const HeldRing& held) {
+  has_disorder_ = has_disorder_ || (!held.empty() && is_suspect(state_, held.lowest()));
+}
+
+/// A quorum queue puts a returned message behind the other returned ones, which the client would
+/// have held together with it if they were no suspects.
+void SuspectTrials::restore_order() {
+  if (std::exchange(has_disorder_, false))
+    state_.pay(kTrialHolderCost * static_cast<WorkUnits>(state_.ready.restore_order_of_returned()));
+}
+
 /// The order of a single active or exclusive consumer, and that of a message group, come first.
 Choice SuspectTrials::choose_prime_suspect(const Holder& holder) {
+  restore_order();
   if (!is_prime_ahead_ || primes_.empty() || state_.settings->single_active ||
       queue_.consumers().exclusive() != nullptr)
     return {};
@@ -219,6 +231,7 @@ Choice SuspectTrials::choose_prime_suspect(const Holder& holder) {
 }
 
 bool SuspectTrials::deliver_prime_suspect() {
+  restore_order();
   if (!is_prime_ahead_) return false;
   for (const auto& consumer : queue_.consumers().all()) {
     if (!consumer->listed || !consumer->holder->held.empty() || !consumer->sink->can_take() ||
@@ -259,6 +272,7 @@ Settle SuspectTrials::judge_end(Dispatcher& queue, const Holder& holder) {
       !state.host.has_fair_delivery_limit())
     return counted;
   SuspectTrials& trials = of(queue);
+  trials.note_release(holder.held);
   const ClientKey key = trials.key_of(holder);
   // The first holder of a failed client has been judged for all of them.
   if (const auto known = trials.clients_.find(key);

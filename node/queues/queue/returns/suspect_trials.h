@@ -32,6 +32,8 @@ class SuspectTrials {
   /// Requires: the queue has trials.
   static void end_deliveries(Dispatcher& queue);
 
+  /// Notes that the deliveries of a holder go back without an answer of their client.
+  void note_release(const HeldRing& held);
   /// Chooses the prime suspect if it has to go ahead of the other messages to be alone.
   Choice choose_prime_suspect(const Holder& holder);
   /// Delivers that message to a consumer. Returns true if the delivery waits for its body.
@@ -89,6 +91,7 @@ class SuspectTrials {
   void note_shared_failure(const Holder& holder, ClientKey key, const Load& load);
   std::vector<Position> suspects_of_round(const Client& client) const;
   void learn_patience(Millis least, Millis quiet_ms);
+  void restore_order();
   bool is_over();
 
   Dispatcher& queue_;
@@ -101,6 +104,7 @@ class SuspectTrials {
   Millis active_at_;  ///< the time of the last failure, or of the last delivery of a suspect
   Millis due_{kNeverDue};
   bool is_prime_ahead_{false};  ///< the only prime suspect goes ahead of the other messages
+  bool has_disorder_{false};    ///< suspects may have gone back behind later ones
 };
 
 }  // namespace warren::broker

@@ -135,6 +135,7 @@ TEST_F(SuspectTrialsTest, WorkersThatDeferTheirAcknowledgementsNeitherStallNorCr
                    << has_groups << " " << worker.batch << " " << worker.period_ms);
       QueueSettings settings{.delivery_limit = 2};
       if (has_groups) settings.grouping = Grouping{};
+      def_.type = metadata::QueueType::quorum;
       begin(settings);
       const Outcome outcome = work_off(worker, {80});
       EXPECT_LE(outcome.crashes, 9);
@@ -157,6 +158,7 @@ TEST_F(SuspectTrialsTest, TheConsumersOfOneConnectionAreTriedAsOne) {
 }
 
 TEST_F(SuspectTrialsTest, ASingleActiveConsumerWithATimerKeepsItsOrder) {
+  def_.type = metadata::QueueType::quorum;
   begin({.single_active = true, .delivery_limit = 1});
   const Outcome outcome = work_off({.batch = 1'000, .period_ms = 3'000}, {80});
   EXPECT_TRUE(std::ranges::is_sorted(outcome.acknowledged));
