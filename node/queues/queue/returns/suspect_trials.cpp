@@ -317,7 +317,10 @@ void SuspectTrials::note_shared_failure(const Holder& holder, ClientKey key, con
   std::ranges::sort(next);
   const bool has_gained = !was_tried || (is_confirmed && next.size() < primes_.size());
   primes_ = std::move(next);
-  learn_patience(has_gained ? patience_ms_ : 2 * patience_ms_,
+  // A slow message of an earlier round may have crashed the client amid a later round by chance.
+  const bool may_be_slow = failed.holds_earlier && patience_ms_ > kLeastTrialPatienceMs;
+  const Millis kept_ms = may_be_slow ? patience_ms_ * 3 / 2 : patience_ms_;
+  learn_patience(has_gained ? kept_ms : 2 * patience_ms_,
                  now - std::max(load.idle_since, failed.waits_since));
   // The failed worker gets the time to come back, since it will hold nothing.
   if (was_tried)
