@@ -265,6 +265,25 @@ def test_a_message_that_kills_its_consumers_is_given_up(bed):
     eq(bed.drain("n3", "q", settle=0.5), [])
 
 
+@case(weight=10, oracle=False)
+def test_a_crash_with_many_messages_and_a_stop_of_the_workers_node_count_against_none(bed):
+    bed.channel("n1").queue_declare("q", durable=True, arguments={**QUORUM, "x-delivery-limit": 0})
+    until_copies(bed, ALL)
+    fill(bed, "n1", 0, 5)
+    channel = bed.channel("n3")
+
+    def await_ready(count):
+        until(lambda: channel.queue_declare("q", passive=True).method.message_count == count,
+              f"{count} ready messages")
+
+    for held, end in ((5, cut_socket), (1, lambda _: bed.ctl("n2", "stop_app"))):
+        link = bed.connect("n2")
+        link.channel().basic_consume("q", lambda *_: None)
+        await_ready(5 - held)
+        end(link)
+        await_ready(5)
+
+
 # -- who does not answer ---------------------------------------------------------------------------
 
 
