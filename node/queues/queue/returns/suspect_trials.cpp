@@ -19,6 +19,9 @@ constexpr Millis kLoneRoundsMs = 1'000;
 /// A round has at most one such part of the prime suspects.
 constexpr std::size_t kPrimeSuspectParts = 8;
 constexpr std::size_t kLargestTrialRound = 4'096;
+/// The search for the holders of a connection covers so many on each side. A delivery must be
+/// cheap, and a miss there costs at most a further crash.
+constexpr int kNeighboursAtDelivery = 64, kNeighboursAtFailure = 4'096;
 constexpr WorkUnits kScreeningCost = 300, kTrialHolderCost = 20;
 
 Blame blame_at(const QueueState& state, Position p) {
@@ -44,14 +47,14 @@ Millis retrial_offset_ms(const QueueState& state, Position p) {
 /// Visits the holders of one connection. The search covers only the neighbours, which have
 /// subscribed at about the same time, because a queue may have very many holders.
 template <class F>
-void each_holder_of_connection(QueueState& state, const Holder& holder, const F& visit) {
-  constexpr int kNeighbours = 64;
+void each_holder_of_connection(QueueState& state, const Holder& holder, int neighbours,
+                               const F& visit) {
   visit(holder);
   const auto& all = state.unready.holders().all();
   const auto own = all.find(holder.id);
   if (holder.connection == 0 || own == all.end()) return;
   const auto search = [&](auto at, auto end) {
-    for (int n = 0; n < kNeighbours && at != end; ++n, ++at) {
+    for (int n = 0; n < neighbours && at != end; ++n, ++at) {
       const Holder& other = at->second;
       state.pay(kTrialHolderCost);
       if (other.id / kHoldersPerSession != holder.id / kHoldersPerSession) return;
@@ -60,6 +63,13 @@ void each_holder_of_connection(QueueState& state, const Holder& holder, const F&
   };
   search(std::next(own), all.end());
   search(std::make_reverse_iterator(own), all.rend());
+}
+
+/// Any consumer that subscribes later through that node has a higher one.
+HolderId highest_holder_of_node(QueueState& state, const Holder& holder) {
+  const auto& all = state.unready.holders().all();
+  const HolderId last = holder.id - holder.id % kHoldersPerSession + (kHoldersPerSession - 1);
+  return std::prev(all.upper_bound(last))->first;
 }
 
 }  // namespace
@@ -89,14 +99,15 @@ SuspectTrials::ClientKey SuspectTrials::key_of(const Holder& holder) const {
 }
 
 template <class F>
-void SuspectTrials::each_holder(const Holder& holder, ClientKey key, const F& visit) const {
-  key.first == 0 ? visit(holder) : each_holder_of_connection(state_, holder, visit);
+void SuspectTrials::each_holder(const Holder& holder, ClientKey key, int neighbours,
+                                const F& visit) const {
+  key.first == 0 ? visit(holder) : each_holder_of_connection(state_, holder, neighbours, visit);
 }
 
-SuspectTrials::Load SuspectTrials::load_of(const Holder& holder, ClientKey key) const {
+SuspectTrials::Load SuspectTrials::load_of(const Holder& holder, ClientKey key,
+                                           int neighbours) const {
   Load load;
-  each_holder(holder, key, [&load](const Holder& each) {
-    load.last_holder = std::max(load.last_holder, each.id);
+  each_holder(holder, key, neighbours, [&load](const Holder& each) {
     load.idle_since = std::max(load.idle_since, each.idle_since);
     if (each.consumer == nullptr || !each.consumer->spec.no_ack) load.held += each.held.size();
   });
@@ -132,7 +143,10 @@ bool SuspectTrials::screen(const Holder& holder, Position p) {
   if (is_suspected && awaits_retrial(holder, p)) return false;
   const Millis now = state_.host.steady_ms();
   Client& client = clients_.try_emplace(key, Client{.waits_since = now}).first->second;
-  const Load load = load_of(holder, key);
+  Load load = load_of(holder, key, kNeighboursAtDelivery);
+  if (const Holder* last = state_.unready.holders().find(client.last_served);
+      load.held == 0 && client.last_served != 0 && last != nullptr)
+    load = {last->held.size(), last->idle_since};
   const auto waits_until = [this, now](Millis due) {
     if (now < due) due_ = std::min(due_, due);
     return now < due;
@@ -153,6 +167,7 @@ bool SuspectTrials::screen(const Holder& holder, Position p) {
     client.defers_settling = true;
     begin_round(client, true);
   }
+  client.last_served = holder.id;
   if (is_suspected) add_to_round(client, holder, p);
   return true;
 }
@@ -220,7 +235,8 @@ Choice SuspectTrials::choose_prime_suspect(const Holder& holder) {
     return {};
   const Position p = primes_.front();
   const auto at = state_.ready.next_from(p);
-  if (!at || at->first != p || load_of(holder, key_of(holder)).held != 0) return {};
+  if (!at || at->first != p || load_of(holder, key_of(holder), kNeighboursAtDelivery).held != 0)
+    return {};
   if (state_.groups && !(state_.groups->prepare() && state_.groups->schedule().is_free_offer(p)))
     return {};
   const Choice choice = choose_at(state_, *at);
@@ -278,7 +294,7 @@ Settle SuspectTrials::judge_end(Dispatcher& queue, const Holder& holder) {
   if (const auto known = trials.clients_.find(key);
       known != trials.clients_.end() && known->second.failed_through != 0)
     return Settle::abandoned;
-  const Load load = trials.load_of(holder, key);
+  const Load load = trials.load_of(holder, key, kNeighboursAtFailure);
   load.held == 1 ? trials.note_lone_failure(holder, key, load)
                  : trials.note_shared_failure(holder, key, load);
   return load.held == 1 ? counted : Settle::abandoned;
@@ -300,7 +316,7 @@ void SuspectTrials::note_shared_failure(const Holder& holder, ClientKey key, con
   const Client failed = std::exchange(clients_[key], {});
   if (clients_.size() > kDepartedClientsMax + 2 * state_.unready.holders().all().size())
     clients_.clear();
-  clients_[key].failed_through = load.last_holder;
+  clients_[key].failed_through = highest_holder_of_node(state_, holder);
   const bool was_tried = failed.lone_until != 0;
   if (!was_tried && !is_suspect(state_, holder.held.lowest(), 1)) return;
 
@@ -311,7 +327,7 @@ void SuspectTrials::note_shared_failure(const Holder& holder, ClientKey key, con
   const bool is_confirmed = !next.empty() && is_prime(next.front());
   is_prime_ahead_ = is_confirmed && next.size() == 1 && failed.holds_earlier;
   if (next.empty() && load.held <= kLargestTrialRound)
-    each_holder(holder, key, [&next](const Holder& each) {
+    each_holder(holder, key, kNeighboursAtFailure, [&next](const Holder& each) {
       each.held.each([&next](const Held& held) { next.push_back(held.position); });
     });
   std::ranges::sort(next);

@@ -55,7 +55,8 @@ class SuspectTrials {
     std::size_t primes{0};        ///< the prime suspects in `round`
     Millis waits_since{0};        ///< its last suspect, or a later event that restarts its wait
     Millis lone_until{0};         ///< its rounds do not grow earlier; 0 before its first suspect
-    HolderId failed_through{0};   ///< the highest holder that it had when it first failed
+    HolderId failed_through{0};   ///< the highest holder of its node when it first failed
+    HolderId last_served{0};      ///< the holder that got its last message
     bool is_round_closed{false};  ///< the round has one suspect, and takes nothing else
     bool holds_earlier{false};    ///< the round began while it held other messages
     bool defers_settling{false};  ///< it has outlasted the patience
@@ -63,7 +64,6 @@ class SuspectTrials {
   struct Load {
     std::uint64_t held{0};
     Millis idle_since{0};
-    HolderId last_holder{0};
   };
   /// A suspect that has failed before, and is being tried again.
   struct Retrial {
@@ -75,8 +75,8 @@ class SuspectTrials {
   static SuspectTrials& of(Dispatcher& queue);
   ClientKey key_of(const Holder& holder) const;
   template <class F>
-  void each_holder(const Holder& holder, ClientKey key, const F& visit) const;
-  Load load_of(const Holder& holder, ClientKey key) const;
+  void each_holder(const Holder& holder, ClientKey key, int neighbours, const F& visit) const;
+  Load load_of(const Holder& holder, ClientKey key, int neighbours) const;
   bool is_prime(Position p) const;
   Millis patience_with(const Client& client) const;
 

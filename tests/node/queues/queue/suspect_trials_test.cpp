@@ -151,9 +151,9 @@ TEST_F(SuspectTrialsTest, AMessageThatCrashesItsWorkerSlowlyIsFound) {
 }
 
 TEST_F(SuspectTrialsTest, TheConsumersOfOneConnectionAreTriedAsOne) {
-  for (const std::uint32_t each : {1U, 50U}) {
+  for (const auto& [each, consumers] : {std::pair(1U, 4), {50U, 4}, {1U, 200}}) {
     begin({.delivery_limit = 0});
-    EXPECT_EQ(work_off({.prefetch = each, .consumers = 4}, {0}).crashes, 2);
+    EXPECT_EQ(work_off({.prefetch = each, .consumers = consumers}, {0}).crashes, 2);
   }
 }
 
