@@ -8,6 +8,7 @@
 #include "node/broker/memory/client_rooms.h"
 #include "node/broker/memory/object_costs.h"
 #include "node/broker/quotas/quotas.h"
+#include "node/clients/client_name.h"
 #include "node/clients/login_step.h"
 
 namespace warren::broker {
@@ -26,15 +27,6 @@ void check_vhost_access(const Client& client, const std::weak_ptr<char>& alive,
   if (allowed || !access::is_backend_failure(allowed.error())) return done(allowed);
   client.who().remote->forget_refusals();
   done(make_error(Errc::unavailable, allowed.error().text, allowed.error().cause));
-}
-
-/// The forwarders of other brokers are known by the names that Warren and RabbitMQ give them.
-bool is_forwarding_client(const Client& client) {
-  if (client.peer().known) return true;
-  std::string name = client.user_provided_name();
-  if (const FieldTable details = client.details(); name.empty() && details.find("container_id"))
-    name = details.find("container_id")->as_string().value_or("");
-  return name.starts_with("Shovel ") || name.starts_with("Federation link ");
 }
 
 }  // namespace

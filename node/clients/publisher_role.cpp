@@ -3,27 +3,19 @@
 #include <algorithm>
 
 #include "node/broker/routing/stable_hash.h"
+#include "node/clients/client_name.h"
 #include "node/clients/subscriptions.h"
 #include "node/message/delivery_mark.h"
 #include "node/message/properties.h"
 
 namespace warren::broker {
-namespace {
-
-/// The shovels of RabbitMQ name their connections in the same way.
-bool is_shovel_connection(const ClientSession& session) {
-  const FieldValue* const name = session.properties().find("connection_name");
-  return name != nullptr && name->as_string().value_or("").starts_with("Shovel ");
-}
-
-}  // namespace
 
 PublisherTraits PublisherRole::of_connection() const {
   using enum PublisherTraits::Role;
   const ClientSession* const session = caller_.connection();
   if (session == nullptr) return {publisher};
   if (of_connection_.role == unknown)
-    of_connection_ = {is_shovel_connection(*session) ? shovel : publisher,
+    of_connection_ = {is_shovel_client(*session) ? shovel : publisher,
                       std::string_view(session->protocol().label) == "stomp"};
   return of_connection_;
 }
@@ -39,11 +31,13 @@ PublisherTraits PublisherRole::begin_batch(bool is_transaction) {
   if (is_transaction && deliveries_->kept_count() != 0) return {mover};
   // A leader of release 0.8.0 marks no deliveries, so any of these messages may be a job's retry.
   if (!has_lasting_transfers(caller_.broker())) return {mover};
-  constexpr std::size_t kOldestDeliveries = 1'024;  // A worker begins with these.
-  const auto& unacked = deliveries_->unacked_;
+  // A search through more deliveries would slow each batch, so the channel counts as a worker.
+  constexpr std::size_t kSearchedDeliveriesMax = 2'048;
+  if (deliveries_->unacked_.size() > kSearchedDeliveriesMax)
+    return {worker, of_connection().is_stomp};
   const QueueEndpoint* last = nullptr;
-  for (std::size_t n = 0; n < std::min(unacked.size(), kOldestDeliveries); ++n) {
-    const QueueEndpoint* const queue = unacked[n].queue;
+  for (const Subscriptions::Unacked& delivery : deliveries_->unacked_) {
+    const QueueEndpoint* const queue = delivery.queue;
     if (queue == nullptr || queue == last) continue;
     last = queue;
     if (std::ranges::count(held_queues_, queue->def().uid) == 0)

@@ -14,12 +14,12 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "conformance")
 from amqp10_wire import Client, message  # noqa: E402
 
 
-def amqp10(bed, name):
+def amqp10(bed, name, **fields):
     with bed[name].network():
         client = Client(socket.create_connection(("127.0.0.1", 5672)))
     client.sock.settimeout(60)
     bed.on_end(client.shut)
-    return client.start()
+    return client.start(**fields)
 
 
 def durable(body):

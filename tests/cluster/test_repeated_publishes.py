@@ -333,6 +333,33 @@ def test_a_job_arrives_whose_worker_builds_its_properties_anew(bed, exchange):
     await_lengths(bed, "n1", q=1)
 
 
+@case(**ONE_NODE, table={"searched": 1500, "too_many": 2500})
+def test_a_job_arrives_whose_worker_holds_many_deliveries_of_another_queue(bed, count):
+    windowed(bed)
+    declare(bed, "n1", "other")
+    fill(bed, "n1", "other", count)
+    publish(bed, "n1", "job")
+    worker = confirming(bed)
+    worker.qos(count)
+    worker.consume("other")
+    for _ in range(count):
+        worker.delivery()
+    take(worker)
+    eq(worker.publish_confirmed("", "q", "job", named("job")), "ack")
+    eq(ready(worker, "q"), 1)
+
+
+@case(**ONE_NODE)
+def test_a_shovel_of_amqp10_is_known_by_its_container_id(bed):
+    windowed(bed)
+    publish_amqp10(bed, "n1", "job", "q")
+    payload = message(b"job", header={"durable": True}, properties={"message_id": "job"})
+    for name, wanted in (("application", 1), ("Shovel back", 2), ("Shovel back", 2)):
+        client = amqp10(bed, "n1", container_id=name)
+        eq(client.publish(client.sender("/queues/q"), payload).kind, "accepted")
+        eq(ready(wire(bed, "n1"), "q"), wanted, name)
+
+
 @case(**ONE_NODE, env=PLUGINS)
 def test_a_job_arrives_that_a_worker_of_amqp10_or_stomp_publishes_again(bed):
     windowed(bed)

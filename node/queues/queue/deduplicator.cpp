@@ -80,7 +80,9 @@ bool Deduplicator::is_repetition(const PublishBatch& batch, const RecordRef& rec
   const PublishDigest digest = state_.host.digest_of(message, batch.traits);
   if (digest.content == MessageKey()) return false;
   state_.pay(kHashCost + static_cast<WorkUnits>(message.record_size()) / kHashedBytesPerUnit);
-  const auto id = std::max(static_cast<std::uint32_t>(digest.id) & ~1U, 2U);
+  // A leader of release 0.8.0 logs its publisher's number instead, which never ends in these bits.
+  constexpr std::uint32_t kEraBits = 3, kEraOfMarks = 2;
+  const std::uint32_t id = (static_cast<std::uint32_t>(digest.id) & ~kEraBits) | kEraOfMarks;
   const codec::Fingerprint fingerprint{
       digest.content.high, static_cast<std::uint32_t>(digest.content.low),
       state_.host.has_lasting_transfers() ? id : id + 1, state_.host.wall_ms()};
@@ -88,7 +90,7 @@ bool Deduplicator::is_repetition(const PublishBatch& batch, const RecordRef& rec
   // A worker may have built the properties of a job anew, and so have left its mark out.
   if (digest.is_marked || batch.traits.role != worker) {
     if (const codec::Fingerprint* const earlier = recent.find(fingerprint)) {
-      const bool predates_marks = earlier->id % 2 != 0 || earlier->id == 0;
+      const bool predates_marks = (earlier->id & kEraBits) != kEraOfMarks;
       if (!predates_marks || (!digest.has_stamps && batch.traits.role != consumer)) return true;
     }
     if (repeats_in_batch(digest.content, record.number, originals)) return true;

@@ -147,7 +147,7 @@ TransferReceipt take_receipt(ByteReader& in);
 struct Fingerprint {
   std::uint64_t high{0};
   std::uint32_t low{0};
-  /// An even hash of the message id. It is odd or 0 if the cluster lacked the feature flag
+  /// A hash of the message id. Unless it is 2 modulo 4, the cluster lacked the feature flag
   /// lasting_transfers, so that the message may have been delivered without a mark.
   std::uint32_t id{0};
   Millis at{0};  ///< wall time

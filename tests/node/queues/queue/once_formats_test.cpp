@@ -108,6 +108,7 @@ TEST(PublisherTraits, TheirNumberMeansTheSameToThePreviousRelease) {
     for (const bool is_stomp : {false, true}) {
       const std::uint32_t number = PublisherTraits{role, is_stomp}.encode(~std::uint64_t{0});
       EXPECT_EQ((number & 4) != 0, is_stomp);
+      EXPECT_NE(number % 4, 2U) << "its fingerprint would pass for one of this release";
       EXPECT_EQ(PublisherTraits::decode(number).role, role);
       EXPECT_EQ(PublisherTraits::decode(number).is_stomp, is_stomp);
     }
