@@ -319,7 +319,7 @@ Millis DeadLetterSender::next_retry() const {
 // ---- refused publishes --------------------------------------------------------------------------
 
 /// The next leader would get the publish again. The messages are therefore logged as dying ones,
-/// and the batch's last record notes the refusal. A due message is not, because its record would
+/// in a record that notes the refusal. A due message is not, because its record would
 /// make the queue take its repetition for a duplicate.
 void DeadLetterSender::bury_refused(PublishBatch& batch, std::span<const RecordRef> records,
                                     bool is_all) {
@@ -347,7 +347,9 @@ void DeadLetterSender::bury_refused(PublishBatch& batch, std::span<const RecordR
     annex.marks.back().returns.set_transfer(p, state_.transfer_numbers().decide());
     if (held.persistent) state_.persistent.add(1, held.body_bytes);
   }
-  const Origin origin = is_all ? batch.origin : Origin{};
+  // A next leader that lacks the record of the admitted messages refuses the whole repetition if
+  // this one has the origin. A publisher without confirms would lose those messages.
+  const Origin origin = is_all || !batch.is_unconfirmed ? batch.origin : Origin{};
   if (origin.sequence != 0) ledger.repeats().producers().refused(origin);
   letters_->refused_at = ledger.append(batch, records, scan, {}, 0, origin, {}, {}, &annex);
   state_.history().account.received += records.size();
