@@ -65,6 +65,12 @@ std::optional<std::string> compare_type(const std::string& where, const QueueDef
                  queue_type_name(existing.type));
 }
 
+/// Release 0.8.0 accepts x-delivery-limit in the declaration of an existing classic queue, and ignores it.
+bool is_limit_of_unlimited_classic_queue(const QueueDef& existing, std::string_view name) {
+  return existing.type == QueueType::classic && name == queue_argument("x-delivery-limit").name &&
+         existing.arguments.find(name) == nullptr;
+}
+
 QueueDef with_former_arguments(const QueueDef& queue, const FormerArguments& former) {
   QueueDef earlier;
   earlier.type = former.type;
@@ -133,7 +139,7 @@ std::optional<std::string> find_inequivalence(const QueueDef& existing, const Qu
     return differs("auto_delete", place, requested.auto_delete, existing.auto_delete);
   for (const QueueArgument& row : queue_arguments()) {  // the first that differs is named, as in RabbitMQ
     if (!is_compared(row, existing.type) || ignores_argument(existing, row.name)) continue;
-    if (std::ranges::count(uncompared, row.name) != 0) continue;
+    if (std::ranges::count(uncompared, row.name) != 0 || is_limit_of_unlimited_classic_queue(existing, row.name)) continue;
     if (auto text = row.name == kTypeArgument
                         ? compare_type(place, existing, requested)
                         : compare_argument(row.name, place, existing.arguments, requested.arguments))
