@@ -31,19 +31,20 @@ PublisherTraits PublisherRole::begin_batch(bool is_transaction) {
   if (is_transaction && deliveries_->kept_count() != 0) return {mover};
   // A leader of release 0.8.0 marks no deliveries, so any of these messages may be a job's retry.
   if (!has_lasting_transfers(caller_.broker())) return {mover};
-  // A search through more deliveries would slow each batch, so the channel counts as a worker.
-  constexpr std::size_t kSearchedDeliveriesMax = 2'048;
-  if (deliveries_->unacked_.size() > kSearchedDeliveriesMax)
-    return {worker, of_connection().is_stomp};
-  const QueueEndpoint* last = nullptr;
-  for (const Subscriptions::Unacked& delivery : deliveries_->unacked_) {
-    const QueueEndpoint* const queue = delivery.queue;
-    if (queue == nullptr || queue == last) continue;
-    last = queue;
-    if (std::ranges::count(held_queues_, queue->def().uid) == 0)
-      held_queues_.push_back(queue->def().uid);
+  PublisherTraits traits{consumer, of_connection().is_stomp};
+  if (!holds_deliveries()) return traits;
+  // A search through the deliveries would slow each batch, so all queues of the channel count.
+  constexpr std::size_t kSourcesMax = 64;
+  const Subscriptions& all = *deliveries_;
+  if (all.consumers_.size() + all.retired_.size() + all.got_from_.size() > kSourcesMax) {
+    traits.role = worker;
+    return traits;
   }
-  return {consumer, of_connection().is_stomp};
+  for (const auto& [tag, active] : all.consumers_)
+    held_queues_.push_back(active->queue().def().uid);
+  for (const auto& cancelled : all.retired_) held_queues_.push_back(cancelled->queue().def().uid);
+  for (const auto& [uid, polled] : all.got_from_) held_queues_.push_back(uid);
+  return traits;
 }
 
 PublisherTraits PublisherRole::begin_commit() {
@@ -65,14 +66,17 @@ std::optional<std::string> PublisherRole::properties_to_hold(std::string_view pr
                                                              const NativeSection* native) const {
   const std::optional<NativeSection> section = native ? std::optional(*native) : std::nullopt;
   const bool is_stomp = of_connection().is_stomp;
-  const bool needs_mark = holds_deliveries() && !has_delivery_mark(props, section);
+  const bool is_shovel = of_connection().role == PublisherTraits::Role::shovel;
+  const bool needs_mark = (is_shovel || holds_deliveries()) && !has_delivery_mark(props, section);
   if ((!needs_mark && !is_stomp) || !may_have_message_id(props, section)) return std::nullopt;
   auto properties = amqp::decode_properties(props);
   if (!properties) return std::nullopt;
   FieldTable& headers = properties->headers ? *properties->headers : properties->headers.emplace();
   if (is_stomp)
     std::erase_if(headers.entries(), [](const auto& entry) { return is_stomp_stamp(entry.first); });
-  if (needs_mark) {
+  if (needs_mark && is_shovel) {
+    set_delivery_mark(headers, 0);  // Its own repetition is thus still dropped.
+  } else if (needs_mark) {
     Broker& broker = caller_.broker();
     const std::uint64_t process =
         routing::stable_mix(broker.options().self) + broker.pipes().incarnation();

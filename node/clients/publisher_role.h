@@ -22,7 +22,7 @@ class PublisherRole {
   void watch(const Subscriptions& deliveries) { deliveries_ = &deliveries; }
 
   /// Returns the traits of a batch whose first message with an id is complete now. It also notes
-  /// the queues whose deliveries the client holds, because it may settle them before the flush.
+  /// the queues whose deliveries the client may hold, because it may settle them before the flush.
   PublisherTraits begin_batch(bool is_transaction);
   /// Updates the traits of that batch for a queue that it goes to.
   void note_target(PublisherTraits& traits, metadata::QueueUid queue) const;

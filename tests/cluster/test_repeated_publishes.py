@@ -333,8 +333,9 @@ def test_a_job_arrives_whose_worker_builds_its_properties_anew(bed, exchange):
     await_lengths(bed, "n1", q=1)
 
 
-@case(**ONE_NODE, table={"searched": 1500, "too_many": 2500})
-def test_a_job_arrives_whose_worker_holds_many_deliveries_of_another_queue(bed, count):
+@case(**ONE_NODE)
+def test_a_job_arrives_whose_worker_holds_many_deliveries_of_another_queue(bed):
+    count = 1500
     windowed(bed)
     declare(bed, "n1", "other")
     fill(bed, "n1", "other", count)
@@ -383,16 +384,18 @@ def test_a_job_arrives_that_a_worker_of_amqp10_or_stomp_publishes_again(bed):
     eq(client.expect("MESSAGE").body, b"text")
 
 
-@case(**ONE_NODE)
-def test_a_shovel_brings_back_a_job_that_was_parked_without_its_mark(bed):
-    windowed(bed)
+@case(**ONE_NODE, table={"at_once": "", "delayed": "later"})
+def test_a_shovel_brings_back_a_job_that_was_parked_without_its_mark(bed, exchange):
+    channel, properties = delayed(bed), named("job", headers={"x-delay": 10})
     declare(bed, "n1", "parked")
-    publish(bed, "n1", "job")
-    eq(bed.drain("n1", "q"), ["job"])
-    publish(bed, "n1", "job", "parked")
+    eq(confirming(bed).publish_confirmed(exchange, "q", "job", properties), "ack")
+    channel.ack(take(channel).delivery_tag)
+    await_lengths(bed, "n1", q=0)
+    eq(confirming(bed).publish_confirmed("", "parked", "job", properties), "ack")
     uri = "amqp://guest:guest@127.0.0.1"
+    target = {"dest-exchange": exchange, "dest-exchange-key": "q"} if exchange else {"dest-queue": "q"}
     bed.ctl("n1", "set_parameter", "shovel", "back",
-            json.dumps({"src-uri": uri, "src-queue": "parked", "dest-uri": uri, "dest-queue": "q"}))
+            json.dumps({"src-uri": uri, "src-queue": "parked", "dest-uri": uri, **target}))
     await_lengths(bed, "n1", q=1, parked=0)
 
 
