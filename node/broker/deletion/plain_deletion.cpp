@@ -66,7 +66,7 @@ struct PlainDeletion {
     if (const QueueError refused = refusal(depth); refused != QueueError::none)
       return done({refused, {}, messages});
     const metadata::QueueDef& def = queue->def();
-    if (def.outlasts_clients() && !metadata::is_remainder(def) &&
+    if (has_lasting_transfers(broker) && def.outlasts_clients() && !metadata::is_remainder(def) &&
         broker.queues().faults().is_out_of_service(def.uid))
       return broker.apply(
           Vacancies::record(broker, def),
