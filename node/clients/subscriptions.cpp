@@ -259,6 +259,7 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
   auto subscribed = [this, alive = caller_.alive(), queue, tag = spec.tag, acks = !spec.no_ack,
                      done = std::move(done)](QueueError refused) {
     if (alive.expired()) return;
+    --unanswered_;
     if (refused != QueueError::none) {
       consumers_.erase(tag);
       caller_.note_consumers(consumers_.size());
@@ -270,6 +271,7 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
     done({});
   };
   if (consumer.listed_tag != nullptr) spec.tag = consumer.listed_tag;
+  ++unanswered_;
   queue->subscribe(std::move(spec), consumer, std::move(subscribed));
   return {};
 }
@@ -296,9 +298,11 @@ void Subscriptions::cancel(const std::string& tag, std::function<void()> done) {
 void Subscriptions::leave(Subscription& consumer, std::function<void()> then) {
   consumer.leaving_ = true;
   caller_.broker().flow().fan_outs().complete(consumer.queue_->def().uid);
+  ++unanswered_;
   consumer.queue_->unsubscribe(consumer.holder_,
-                               [alive = caller_.alive(), &consumer, then = std::move(then)] {
+                               [this, alive = caller_.alive(), &consumer, then = std::move(then)] {
                                  if (alive.expired()) return;
+                                 --unanswered_;
                                  consumer.leaving_ = false;
                                  then();
                                });
@@ -383,12 +387,14 @@ void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool 
     return;
   }
   remember_got_from(queue);  // also with no-ack, as release() must end a waiting get
+  ++unanswered_;
   queue->get(
       get_holder_, no_ack,
       [this, alive = caller_.alive(), no_ack, queue, client, expected, &room,
        ticket = room.gets().open(expected), done = std::move(done)](const GetResult& got) {
         *ticket = {};
         if (alive.expired()) return;
+        --unanswered_;
         const metadata::QueueDef& def = queue->def();
         if (got.error == QueueError::unsupported)
           return done(

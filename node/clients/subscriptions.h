@@ -295,6 +295,7 @@ class Subscriptions final : private SessionDebts::Holdings {
   std::size_t settled_inside_{0};      // tombstones in unacked_
   std::size_t timed_out_{0};           // entries of unacked_ with that mark
   std::uint64_t next_tag_{1};
+  std::uint32_t unanswered_{0};  // calls that subscribe, cancel or get
   std::uint32_t prefetch_;
   std::uint32_t shared_prefetch_{0}, shared_unacked_{0};
   const HolderId get_holder_;

@@ -121,11 +121,11 @@ void Subscriptions::mark_timed_out(Unacked& delivery) {
 
 /// The protocol keeps its consumers and tags, so the remaining input causes no error. A commit
 /// needs its deliveries, and a session with a client id may record their state for its next
-/// connection.
+/// connection. A release would withdraw a waiting call, behind which the input would wait for ever.
 void Subscriptions::give_up() {
   const bool has_deliveries = unacked_.size() > settled_inside_ + timed_out_;
-  if (caller_.closed() || kept_count_ != 0 || is_settling() || has_many_consumers() ||
-      (has_deliveries && !caller_.connection()->client_id().empty()))
+  if (caller_.closed() || kept_count_ != 0 || unanswered_ != 0 || is_settling() ||
+      has_many_consumers() || (has_deliveries && !caller_.connection()->client_id().empty()))
     return;
   for (Unacked& u : unacked_)
     if (u.queue != nullptr && !u.timed_out) mark_timed_out(u);
