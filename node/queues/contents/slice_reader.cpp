@@ -6,6 +6,7 @@
 #include "base/bound.h"
 #include "cluster/replica/reads/entry_loader.h"
 #include "node/queues/queue/returns/blame.h"
+#include "node/queues/queue/returns/refusal_mark.h"
 
 namespace warren::broker {
 
@@ -19,6 +20,8 @@ ContentsSlice::Returned returned_for_slice(Position p, const codec::Returns& ret
   const std::uint32_t count = blamed_count(returns.count, returns.blame);
   if (!returns.dead()) return {p, count, returns.until, State::ready};
   if (returns.is_committed()) return {p, count, 0, State::ready};
+  // A refused publish must never be delivered, and a slice has no other state for a dead letter.
+  if (marks_refusal(returns)) return {p, count, 0, State::rejected};
   // A message that has expired or overflowed does so again where it is loaded.
   switch (returns.death_reason()) {
     case DeathReason::rejected: return {p, count, 0, State::rejected};

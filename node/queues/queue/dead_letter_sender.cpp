@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/queues/queue/once/transfer_numbers.h"
+#include "node/queues/queue/returns/refusal_mark.h"
 #include "node/queues/queue/unready/unready_messages.h"
 
 namespace warren::broker {
@@ -343,7 +344,7 @@ void DeadLetterSender::bury_refused(PublishBatch& batch, std::span<const RecordR
   for (const RecordRef& record : records) {
     const Position p = ledger.next() + refused.size();
     const Held& held = refused.emplace_back(state_.held_of(message_of(record), p, 0, true));
-    annex.marks.push_back({p, codec::Returns::of_death(0, DeathReason::maxlen, held.body_bytes)});
+    annex.marks.push_back({p, mark_of_refusal(held.body_bytes)});
     annex.marks.back().returns.set_transfer(p, state_.transfer_numbers().decide());
     if (held.persistent) state_.persistent.add(1, held.body_bytes);
   }

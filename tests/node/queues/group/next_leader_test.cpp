@@ -1,5 +1,7 @@
 // A queue's limits, returns and deletion behave the same under the next leader.
 
+#include "node/queues/contents/served_contents.h"
+#include "node/queues/queue/returns/refusal_mark.h"
 #include "tests/node/queues/group/group_fixture.h"
 
 namespace warren::broker::test {
@@ -249,6 +251,21 @@ TEST_F(NextLeaderTest, TheNextLeaderSendsTheDeadLetterOfARefusedMessageThatHasHa
   pass(2'100);
   EXPECT_EQ(drain(2, "dead"), Bodies{"refused"});
   EXPECT_EQ(stats().unacked, 0U);
+}
+
+TEST_F(NextLeaderTest, ABackupCanTellARefusedMessageFromADroppedOne) {
+  begin({{"x-dead-letter-exchange", FieldValue(std::string())},
+         {"x-dead-letter-routing-key", FieldValue(std::string("missing"))},
+         {"x-dead-letter-strategy", FieldValue(std::string("at-least-once"))},
+         {"x-overflow", FieldValue(std::string("reject-publish-dlx"))},
+         {"x-max-length", FieldValue(std::int64_t{0})}},
+        metadata::QueueType::classic);
+  publish(client_on(3), "q", "refused");
+  run();
+  elect(1);
+  run();
+  ServedContents source(*broker(1).queue("/", "q"), {}, true);
+  EXPECT_TRUE(marks_refusal(source.returned().next_from(1).value().returns));
 }
 
 /// The newcomer's node leads next, so its calls come before the consumer of the other node.
