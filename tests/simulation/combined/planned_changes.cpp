@@ -10,9 +10,11 @@ namespace warren::simulation::combined {
 metadata::Command policy_command(const Queue& queue, const boost::json::object& definition,
                                  bool is_operator) {
   if (definition.empty()) return metadata::DeletePolicy{"/", queue.name, is_operator};
+  const bool limits_classic_queues =
+      queue.has_crashing_workers && definition.contains("delivery-limit");
   return metadata::PutPolicy{{"/", queue.name, "^" + queue.name + "$",
                               is_operator ? "queues" : "all", boost::json::serialize(definition), 0,
-                              is_operator, queue.has_crashing_workers}};
+                              is_operator, limits_classic_queues}};
 }
 
 PlannedChanges::PlannedChanges(Site& site, Scene& scene, const Plan& plan)
