@@ -170,10 +170,10 @@ def test_a_repetition_on_a_new_channel_or_in_a_commit_without_settlements_is_dro
 def test_a_channel_that_repeats_its_own_message_stores_it_once(bed):
     windowed(bed)
     channel = confirming(bed)
-    for _ in range(2):
-        for _ in range(3):
-            channel.publish("", "q", "m", named("m"))
-        eq(channel.wait_confirms()[1], set(), "refused messages")
+    for _ in range(5):
+        channel.publish("", "q", "m", named("m"))
+    eq(channel.wait_confirms()[1], set(), "refused messages")
+    eq(channel.publish_confirmed("", "q", "m", named("m")), "ack")
     eq(channel.publish_confirmed("", "q", "other", named("m")), "ack")
     said = bed.ctl("n1", "explain", "queue", "q", code=None).text
     shows(said, "has dropped 5 repetitions")
