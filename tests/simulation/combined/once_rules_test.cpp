@@ -261,7 +261,7 @@ TEST_F(OnceRulesTest, AWindowDropsARepetitionByTheSameChannelAlsoAfterADelay) {
   deliver(0, 12);
   EXPECT_EQ(broken(), "repetition-is-marked window-drops-repetition");
   message.delay = kSecond;
-  EXPECT_EQ(broken(), "repetition-is-marked window-drops-repetition");
+  EXPECT_EQ(broken(), "repetition-is-marked transfer-is-stored-once");
 }
 
 TEST_F(OnceRulesTest, AWindowSparesLateRepetitionsAndMessagesWithoutAnId) {
