@@ -325,8 +325,9 @@ void QueueDeleter::end_after_letters(std::vector<metadata::QueueUid> uids, Propo
       const auto count_end = after_all_calls(owing.size(), [done] { done({}); });
       for (const auto uid : owing) when_gone(uid, count_end);
     });
-  const auto count_paid =
-      after_all_calls(owing.size(), [this, uids, done = std::move(done)] { propose(uids, done); });
+  const auto count_paid = after_all_calls(
+      owing.size(),
+      [this, uids = std::move(uids), done = std::move(done)] { propose(uids, done); });
   for (const auto uid : owing) debts_.wait(uid, [count_paid](bool) { count_paid(); });
 }
 
