@@ -8,6 +8,7 @@
 
 #include "cluster/metadata/inert.h"
 #include "node/queues/contents/contents_jobs.h"
+#include "node/queues/queue/returns/blame.h"
 
 namespace warren::simulation {
 
@@ -65,8 +66,9 @@ std::optional<CopyState> state_of(queue_logs::CopyMachine& copy, bool stream) {
   state.bytes = recorded.tally.bytes;
   for (const broker::Range& range : state.live)
     for (broker::Position position = range.first; position < range.end; ++position)
-      if (const auto returns = recorded.failures.find(position); returns && returns->count != 0)
-        state.failures.emplace_back(position, returns->count);
+      if (const auto returns = recorded.failures.find(position))
+        if (const auto count = broker::blamed_count(returns->count, returns->blame); count != 0)
+          state.failures.emplace_back(position, count);
   return state;
 }
 
