@@ -68,7 +68,7 @@ void Subscriptions::release() {
     got.queue->release(get_holder_);
   }
   unacked_.clear();
-  waiting_get_ = nullptr;
+  calls_.waiting_get = nullptr;
   timed_out_ = settled_inside_ = kept_count_ = 0;
 }
 
@@ -156,7 +156,7 @@ void Subscriptions::resume_consumers() {
   // A cancelled consumer still receives its deliveries in flight, and is released only then.
   for (auto& consumer : retired_)
     if (consumer->leaving_) resumed(*consumer);
-  if (waiting_get_) std::exchange(waiting_get_, nullptr)();
+  if (calls_.waiting_get) std::exchange(calls_.waiting_get, nullptr)();
 }
 
 // ---- consumers ----------------------------------------------------------------------------------
@@ -259,7 +259,7 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
   auto subscribed = [this, alive = caller_.alive(), queue, tag = spec.tag, acks = !spec.no_ack,
                      done = std::move(done)](QueueError refused) {
     if (alive.expired()) return;
-    --unanswered_;
+    --calls_.unanswered;
     if (refused != QueueError::none) {
       consumers_.erase(tag);
       caller_.note_consumers(consumers_.size());
@@ -271,7 +271,7 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
     done({});
   };
   if (consumer.listed_tag != nullptr) spec.tag = consumer.listed_tag;
-  ++unanswered_;
+  ++calls_.unanswered;
   queue->subscribe(std::move(spec), consumer, std::move(subscribed));
   return {};
 }
@@ -298,11 +298,11 @@ void Subscriptions::cancel(const std::string& tag, std::function<void()> done) {
 void Subscriptions::leave(Subscription& consumer, std::function<void()> then) {
   consumer.leaving_ = true;
   caller_.broker().flow().fan_outs().complete(consumer.queue_->def().uid);
-  ++unanswered_;
+  ++calls_.unanswered;
   consumer.queue_->unsubscribe(consumer.holder_,
                                [this, alive = caller_.alive(), &consumer, then = std::move(then)] {
                                  if (alive.expired()) return;
-                                 --unanswered_;
+                                 --calls_.unanswered;
                                  consumer.leaving_ = false;
                                  then();
                                });
@@ -381,20 +381,20 @@ void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool 
   ClientSession* const client = caller_.connection();
   const std::size_t expected = client == nullptr ? 0 : room.gets().expected_size(queue->def().uid);
   if (expected != 0 && !client->has_memory_for(expected, nullptr)) {
-    waiting_get_ = [this, queue, no_ack, done = std::move(done)] {
+    calls_.waiting_get = [this, queue, no_ack, done = std::move(done)] {
       ask_queue(queue, no_ack, done);
     };
     return;
   }
   remember_got_from(queue);  // also with no-ack, as release() must end a waiting get
-  ++unanswered_;
+  ++calls_.unanswered;
   queue->get(
       get_holder_, no_ack,
       [this, alive = caller_.alive(), no_ack, queue, client, expected, &room,
        ticket = room.gets().open(expected), done = std::move(done)](const GetResult& got) {
         *ticket = {};
         if (alive.expired()) return;
-        --unanswered_;
+        --calls_.unanswered;
         const metadata::QueueDef& def = queue->def();
         if (got.error == QueueError::unsupported)
           return done(
@@ -412,7 +412,7 @@ void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool 
         const std::span<const Position> position(&got.delivery->position, 1);
         if (client != nullptr && size > expected &&
             !client->has_memory_for(size, got.delivery->block->get())) {
-          waiting_get_ = [this, queue, no_ack, done] { ask_queue(queue, no_ack, done); };
+          calls_.waiting_get = [this, queue, no_ack, done] { ask_queue(queue, no_ack, done); };
           return queue->settle(get_holder_, position, Settle::unseen);
         }
         if (no_ack) queue->settle(get_holder_, position, Settle::ack);

@@ -290,12 +290,16 @@ class Subscriptions final : private SessionDebts::Holdings {
   std::deque<Unacked> unacked_;
   UnackedRoom unacked_room_;
   LongSettlement long_settlement_{*this};
-  std::function<void()> waiting_get_;  // asks again when the connection has memory
-  std::string resumed_first_;          // tag of the consumer that was resumed first the last time
-  std::size_t settled_inside_{0};      // tombstones in unacked_
-  std::size_t timed_out_{0};           // entries of unacked_ with that mark
+  /// The calls that subscribe, cancel or get, and have not ended.
+  struct OpenCalls {
+    std::function<void()> waiting_get;  // asks again when the connection has memory
+    std::uint32_t unanswered{0};        // by their queues
+  };
+  OpenCalls calls_;
+  std::string resumed_first_;      // tag of the consumer that was resumed first the last time
+  std::size_t settled_inside_{0};  // tombstones in unacked_
+  std::size_t timed_out_{0};       // entries of unacked_ with that mark
   std::uint64_t next_tag_{1};
-  std::uint32_t unanswered_{0};  // calls that subscribe, cancel or get
   std::uint32_t prefetch_;
   std::uint32_t shared_prefetch_{0}, shared_unacked_{0};
   const HolderId get_holder_;

@@ -124,7 +124,7 @@ void Subscriptions::mark_timed_out(Unacked& delivery) {
 /// connection. A release would withdraw a waiting call, behind which the input would wait for ever.
 void Subscriptions::give_up() {
   const bool has_deliveries = unacked_.size() > settled_inside_ + timed_out_;
-  if (caller_.closed() || kept_count_ != 0 || unanswered_ != 0 || is_settling() ||
+  if (caller_.closed() || kept_count_ != 0 || calls_.unanswered != 0 || is_settling() ||
       has_many_consumers() || (has_deliveries && !caller_.connection()->client_id().empty()))
     return;
   for (Unacked& u : unacked_)
