@@ -53,7 +53,8 @@ def test_cluster_status_says_what_the_queues_can_lose(bed):
     bed["n5"].kill()
     until_said(1, 0, "; 1 queue can lose none")
     bed.channel("n1").queue_delete("lone")
-    remainder, = (row["name"] for row in bed.rows("n1", "list_queues", "name") if row["name"].endswith("-lone"))
+    names = [row["name"] for row in bed.rows("n1", "list_queues", "name")]
+    remainder, = (name for name in names if name.endswith("-lone"))
     bed.ctl("n1", "delete_queue", remainder)
     until_said(1, 1, "3 may be stopped in order")
 

@@ -156,7 +156,8 @@ def test_a_federation_link_doubles_nothing_when_its_node_stops(bed):
     channel.queue_declare("to", durable=True)
     channel.queue_bind("to", "down")
     bed.ctl("n1", "set_cluster_name", "c")
-    bed.ctl("n1", "set_parameter", "federation-upstream", "u", json.dumps({"uri": "amqp://", "exchange": "up"}))
+    upstream = {"uri": "amqp://", "exchange": "up"}
+    bed.ctl("n1", "set_parameter", "federation-upstream", "u", json.dumps(upstream))
     interrupt_backlog(bed, "federation: up -> c:down",
                       lambda: bed.ctl("n1", "set_policy", "p", "^down$", '{"federation-upstream": "u"}'),
                       lambda: restart(bed, "n1"))
