@@ -9,6 +9,15 @@
 #include "node/message/properties.h"
 
 namespace warren::broker {
+namespace {
+
+/// A leader of release 0.8.0 spares only the messages of a mover.
+PublisherTraits::Role role_of_worker(const Broker& broker) {
+  using enum PublisherTraits::Role;
+  return has_lasting_transfers(broker) ? worker : mover;
+}
+
+}  // namespace
 
 PublisherTraits PublisherRole::of_connection() const {
   using enum PublisherTraits::Role;
@@ -29,15 +38,15 @@ PublisherTraits PublisherRole::begin_batch(bool is_transaction) {
   held_queues_.clear();
   if (deliveries_ == nullptr || deliveries_->next_tag_ == 1) return of_connection();
   if (is_transaction && deliveries_->kept_count() != 0) return {mover};
-  // A leader of release 0.8.0 marks no deliveries, so any of these messages may be a job's retry.
-  if (!has_lasting_transfers(caller_.broker())) return {mover};
-  PublisherTraits traits{consumer, of_connection().is_stomp};
-  if (!holds_deliveries()) return traits;
+  // A leader of release 0.8.0 marks no deliveries, so a job's retry may also follow its settlement.
+  const bool has_marks = has_lasting_transfers(caller_.broker());
+  PublisherTraits traits{has_marks ? consumer : publisher, of_connection().is_stomp};
+  if (has_marks && !holds_deliveries()) return traits;
   // A search through the deliveries would slow each batch, so all queues of the channel count.
   constexpr std::size_t kSourcesMax = 64;
   const Subscriptions& all = *deliveries_;
   if (all.consumers_.size() + all.retired_.size() + all.got_from_.size() > kSourcesMax) {
-    traits.role = worker;
+    traits.role = role_of_worker(caller_.broker());
     return traits;
   }
   for (const auto& [tag, active] : all.consumers_)
@@ -49,7 +58,7 @@ PublisherTraits PublisherRole::begin_batch(bool is_transaction) {
 
 PublisherTraits PublisherRole::begin_commit() {
   PublisherTraits traits = begin_batch(true);
-  if (!held_queues_.empty()) traits.role = PublisherTraits::Role::worker;
+  if (!held_queues_.empty()) traits.role = role_of_worker(caller_.broker());
   return traits;
 }
 
@@ -59,7 +68,9 @@ bool PublisherRole::holds_deliveries() const {
 
 void PublisherRole::note_target(PublisherTraits& traits, metadata::QueueUid queue) const {
   using enum PublisherTraits::Role;
-  if (traits.role == consumer && std::ranges::count(held_queues_, queue) != 0) traits.role = worker;
+  if ((traits.role == consumer || traits.role == publisher) &&
+      std::ranges::count(held_queues_, queue) != 0)
+    traits.role = role_of_worker(caller_.broker());
 }
 
 std::optional<std::string> PublisherRole::properties_to_hold(std::string_view props,
