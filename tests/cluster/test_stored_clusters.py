@@ -125,17 +125,30 @@ def test_an_altered_queue_keeps_its_former_arguments_and_its_pace_from_release(b
     worker.expect(["old"] * 50)
 
 
+def repeat_stored_jobs(channel):
+    for number in range(21):  # Only the last one is new.
+        channel.basic_publish("", "window", "job", pika.BasicProperties(
+            delivery_mode=2, message_id=str(number), priority=number % 5,
+            headers={"x-deduplication-header": f"d{number}", "ü": [number, "x"]}))
+
+
 @case(**ONE_HOST)
 def test_a_deduplication_window_and_the_results_of_commits_open_whole_from_release_0_8_0(bed):
     open_archive(bed, "0.8.0", "queues")
     enable_flags_and_crash(bed, "0.8.0")
     channel = bed.channel("n1", confirm=True)
-    for number in range(21):  # Only the last one is new.
-        channel.basic_publish("", "window", "job", pika.BasicProperties(
-            delivery_mode=2, message_id=str(number), priority=number % 5,
-            headers={"x-deduplication-header": f"d{number}", "ü": [number, "x"]}))
+    repeat_stored_jobs(channel)
     for queue, numbers in {"window": [*range(15, 21)], "results": [*range(15)]}.items():
         eq([int(properties.message_id) for properties, _ in peek(bed, queue, len(numbers))], numbers, queue)
+
+
+@case(**ONE_HOST)
+def test_a_window_of_release_0_8_0_drops_the_repetitions_of_a_consumer_of_another_queue(bed):
+    open_archive(bed, "0.8.0", "queues")
+    channel = bed.channel("n1", confirm=True)
+    until(lambda: channel.basic_get("results")[0], "a result")
+    repeat_stored_jobs(channel)
+    eq([int(properties.message_id) for properties, _ in peek(bed, "window", 6)], [*range(15, 21)])
 
 
 @case(**ONE_HOST, table={"before_the_flags": False, "with_the_flags": True})
