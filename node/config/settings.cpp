@@ -160,6 +160,10 @@ QueueSettings queues(const Config& c) {
   out.rebalance_after_ms = c.get_int("warren.rebalance_after");
   out.manual_move_hold_ms = c.get_int("warren.manual_move_hold");
   out.replica_replace_after_ms = c.get_int("warren.replica_replace_after");
+  const std::string reconcile = "quorum_queue.continuous_membership_reconciliation.";
+  out.reconciliation = {c.get_bool(reconcile + "enabled"), c.get_bool(reconcile + "auto_remove"),
+                        c.get_int(reconcile + "interval"), c.get_int(reconcile + "trigger_interval"),
+                        static_cast<int>(maybe_int(c, "quorum_queue.continuous_membership_reconciliation.target_group_size").value_or(0))};
   out.rebuild_rate = c.get_int("warren.rebuild_rate");
   out.confirm_after = c.get_string("warren.confirm_after");
   out.min_confirm_discs = c.get_int("warren.min_confirm_discs");
@@ -220,6 +224,8 @@ ClusterSettings cluster(const Config& c) {
                                  (out.in_kubernetes && !c.is_given("cluster_partition_handling"));
   out.replace_lost_identity = c.get_bool("warren.replace_lost_identity");
   out.forget_ram_nodes_after_ms = c.get_int("warren.forget_ram_nodes_after");
+  out.cleanup_interval_ms = c.get_int("cluster_formation.node_cleanup.interval") * 1000;
+  out.cleanup_only_warns = c.get_bool("cluster_formation.node_cleanup.only_log_warning");
   out.cluster_tags = tags(c, "cluster_tags.$name");
   out.node_tags = tags(c, "node_tags.$name");
   out.peer_heartbeat_ms = c.get_int("warren.peer_heartbeat");

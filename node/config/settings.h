@@ -96,6 +96,14 @@ struct AlarmSettings {
   bool operator==(const AlarmSettings&) const = default;
 };
 
+/// `quorum_queue.continuous_membership_reconciliation.*`
+struct ReconciliationSettings {
+  bool enabled{true}, auto_remove{false};
+  std::int64_t interval_ms{3'600'000}, trigger_interval_ms{10'000};
+  int target_group_size{0};  ///< 0: not set
+  bool operator==(const ReconciliationSettings&) const = default;
+};
+
 struct QueueSettings {
   std::int64_t max_message_size{defaults::kMaxMessageSize};
   std::int64_t consumer_timeout_ms{defaults::kConsumerTimeoutMs};  ///< kInfinity: none
@@ -106,6 +114,7 @@ struct QueueSettings {
   bool relaxed_redeclaration{false};
   int replicas{defaults::kReplicas};
   std::int64_t replica_replace_after_ms{defaults::kReplicaReplaceAfterMs};  ///< 0 or kInfinity: never
+  ReconciliationSettings reconciliation;
   std::int64_t rebalance_after_ms{defaults::kRebalanceAfterMs};         ///< kInfinity: never
   std::int64_t manual_move_hold_ms{defaults::kManualMoveHoldMs};
   std::int64_t rebuild_rate{defaults::kRebuildRate};
@@ -146,6 +155,8 @@ struct ClusterSettings {
   bool minority_stops_listening{false};
   bool replace_lost_identity{defaults::kReplaceLostIdentity};
   std::int64_t forget_ram_nodes_after_ms{defaults::kForgetRamNodesAfterMs};  ///< 0 or kInfinity: never
+  std::int64_t cleanup_interval_ms{60'000};
+  bool cleanup_only_warns{true};
   std::map<std::string, std::string> cluster_tags, node_tags;
   std::int64_t peer_heartbeat_ms{defaults::kPeerHeartbeatMs};
   std::int64_t suspect_min_ms{defaults::kSuspectMinMs};
