@@ -61,7 +61,7 @@ class AppMember final : public lifecycle::Member {
     return raft::NodeId(links_.broker.queues().leader_of(queue));
   }
   std::size_t dead_letters_under_way() const override {
-    return links_.broker.queues().dead_letters().under_way();
+    return links_.broker.queues().sender().under_way();
   }
   Millis syncs_ms(int count) const override { return links_.queues.syncs_ms(count); }
   bool may_have_lost_its_vote(const metadata::QueueDef& queue, bool has_rested) const override {

@@ -42,7 +42,7 @@ Result<void> Maintenance::revive() {
 
 void Maintenance::rest() {
   resting_since_ = links_.clock.steady_ms();
-  links_.broker.queues().dead_letters().hold_back_all();
+  links_.broker.queues().sender().hold_back_all();
   links_.queue_groups.members_changed();
 }
 

@@ -278,7 +278,7 @@ void PublishHolds::holds_changed() {
   broker_.alarms().set_has_holds(!runaways_.empty() || any_full_ || !alarmed_.empty() ||
                                  holds_unavailable_);
   publishers_.release([this](auto queue) { return is_held(queue); });
-  broker_.queues().dead_letters().retry_held([this](metadata::QueueUid queue) {
+  broker_.queues().sender().retry_held([this](metadata::QueueUid queue) {
     const auto* def = broker_.catalogue().find_queue(queue);
     return def != nullptr && (runaways_.contains(queue) || alarm_hold_of(*def).has_value());
   });

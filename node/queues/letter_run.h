@@ -1,6 +1,6 @@
 #pragma once
 // Consecutive dead letters of one queue, or one of its parcels. Each target gets them as one batch.
-// Owned by DeadLetters.
+// Owned by TransferSender.
 
 #include <cstddef>
 #include <cstdint>

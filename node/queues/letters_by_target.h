@@ -1,5 +1,6 @@
 #pragma once
-// Sets of dying messages, one for each pair of a source queue and a target. Owned by DeadLetters.
+// Sets of dying messages, one for each pair of a source queue and a target. Owned by
+// TransferSender.
 
 #include <cstdint>
 #include <iterator>

@@ -99,7 +99,7 @@ void QueueFaults::review(metadata::QueueUid uid) {
   announce(uid, notice);
   if (is_replicated || !queue) return;
   queue->on_deposed();
-  links_.queues.dead_letters().forget(uid, DeadLetters::Why::deposed);
+  links_.queues.sender().forget(uid, TransferSender::Why::deposed);
   links_.work.add([queue] { return queue->forget_some(); });
 }
 

@@ -149,7 +149,7 @@ void Queues::drop(const metadata::QueueDef& def) {
   links_.pipes.queue_deleted(def, served_.contains(def.uid));
   const auto found = served_.extract(def.uid);
   if (found.empty()) {
-    dead_letters_.forget(def.uid, DeadLetters::Why::deleted);
+    sender_.forget(def.uid, TransferSender::Why::deleted);
     return drop_group(def);
   }
   const auto& queue = found.mapped();
@@ -162,7 +162,7 @@ void Queues::drop(const metadata::QueueDef& def) {
   timers_.set(def.uid, 0);
   queue->on_deleted();
   free_in_steps([queue] { return queue->forget_some(); });
-  dead_letters_.forget(def.uid, DeadLetters::Why::deleted);
+  sender_.forget(def.uid, TransferSender::Why::deleted);
   if (def.moves()) return drop_group(def);
   if (is_logged(def)) links_.stores.close_log(def.uid, true);
 }
@@ -216,7 +216,7 @@ void Queues::begin_pumps() {
 }
 
 void Queues::go_on() {
-  dead_letters_.answer();
+  sender_.answer();
   if (contacts_.announce_ends(served_)) links_.owner.want_turn();
   waiting_.go_on(steady_ms());
   for (const auto uid : std::exchange(proxies_.soon, {}))
@@ -306,22 +306,22 @@ bool Queues::holds_publishers(metadata::QueueUid uid, std::uint64_t limit) const
 bool Queues::takes_dead_letters(QueueEndpoint& queue) {
   if (holds_back(queue)) return false;
   if (waiting_bytes() <= links_.options.flow_bytes && unsent_.bytes <= share_bytes()) return true;
-  dead_letters_.wait(queue.def().uid);
+  sender_.wait(queue.def().uid);
   return false;
 }
 
 bool Queues::holds_back(QueueEndpoint& queue) {
-  if (!dead_letters_.holds_back(queue.def())) return false;
-  dead_letters_.wait(queue.def().uid);
+  if (!sender_.holds_back(queue.def())) return false;
+  sender_.wait(queue.def().uid);
   return true;
 }
 
 void Queues::release_departures() {
-  dead_letters_.follow_freshness();
-  if (!dead_letters_.anybody_waits() || dead_letters_.holds_back() ||
+  sender_.follow_freshness();
+  if (!sender_.anybody_waits() || sender_.holds_back() ||
       waiting_bytes() > links_.options.flow_bytes / 2 || unsent_.bytes > share_bytes() / 2)
     return;
-  for (const auto uid : dead_letters_.take_waiting())
+  for (const auto uid : sender_.take_waiting())
     if (const auto queue = this->queue(uid)) want_pump(*queue);
 }
 

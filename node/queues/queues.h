@@ -18,7 +18,6 @@
 #include "base/turn/sliced_walk.h"
 #include "base/turn/work_line.h"
 #include "cluster/metadata/types.h"
-#include "node/queues/dead_letters.h"
 #include "node/queues/group/group_queue.h"
 #include "node/queues/group/leaderless_queues.h"
 #include "node/queues/group/leaderships.h"
@@ -35,6 +34,7 @@
 #include "node/queues/queues_owner.h"
 #include "node/queues/stream/stream_routes.h"
 #include "node/queues/timers.h"
+#include "node/queues/transfer_sender.h"
 
 namespace warren::broker {
 
@@ -126,7 +126,7 @@ class Queues final : public QueueHost,
   bool take_leader_found() { return std::exchange(unsent_.has_shrunk, false); }
   /// Resumes the queues that were holding back dead letters, if there is room again.
   void release_departures();
-  DeadLetters& dead_letters() { return dead_letters_; }
+  TransferSender& sender() { return sender_; }
 
   // ---- figures
   /// For the sampler. While `watched` is set, take_changed() returns the queues that were added,
@@ -158,17 +158,17 @@ class Queues final : public QueueHost,
   void want_pump(QueueEndpoint& queue) override;
   void want_timer(QueueEndpoint& queue, Millis at) override;
   void dead_letter(QueueEndpoint& queue, const Delivery& message, DeathReason reason) override {
-    dead_letters_.send(queue, message, reason);
+    sender_.send(queue, message, reason);
   }
   bool dead_letter_awaited(QueueEndpoint& queue, const Delivery& message,
                            DeathReason reason) override {
-    return dead_letters_.send_awaited(queue, message, reason);
+    return sender_.send_awaited(queue, message, reason);
   }
-  void flush_dead_letters() override { dead_letters_.flush(); }
+  void flush_dead_letters() override { sender_.flush(); }
   bool takes_dead_letters(QueueEndpoint& queue) override;
   bool holds_back(QueueEndpoint& queue) override;
   bool awaits_metadata(QueueEndpoint& queue, const std::string* exchange) override {
-    return dead_letters_.awaits_metadata(queue.def(), exchange);
+    return sender_.awaits_metadata(queue.def(), exchange);
   }
   bool holds_queues() const override { return links_.owner.holds_queues(); }
   bool has_other_members() const override { return links_.owner.has_other_members(); }
@@ -177,7 +177,7 @@ class Queues final : public QueueHost,
   }
   void dead_letter_kept(QueueEndpoint& queue, const Delivery& message,
                         DeathReason reason) override {
-    dead_letters_.send_kept(queue, message, reason);
+    sender_.send_kept(queue, message, reason);
   }
   std::shared_ptr<QueueEndpoint> find_target(metadata::QueueUid uid) const override {
     auto queue = endpoint(uid);
@@ -185,14 +185,12 @@ class Queues final : public QueueHost,
   }
   bool send_parcel(QueueEndpoint& queue, const Delivery& parcel,
                    const ParcelAttempt& attempt) override {
-    return dead_letters_.send_parcel(queue.def().uid, parcel, attempt);
+    return sender_.send_parcel(queue.def().uid, parcel, attempt);
   }
   bool has_lasting_transfers() const override { return links_.owner.has_lasting_transfers(); }
   bool has_fair_delivery_limit() const override { return links_.owner.has_fair_delivery_limit(); }
   void note_given_up(const metadata::QueueDef& def) override { links_.owner.note_given_up(def); }
-  bool may_repeat_letters(metadata::QueueUid uid) const override {
-    return dead_letters_.may_repeat(uid);
-  }
+  bool may_repeat_letters(metadata::QueueUid uid) const override { return sender_.may_repeat(uid); }
   bool is_deleted(metadata::QueueUid uid) const override {
     return links_.owner.listed(uid) == nullptr && cluster().freshness().is_current;
   }
@@ -326,8 +324,8 @@ class Queues final : public QueueHost,
   };
 
   const Links links_;
-  DeadLetters dead_letters_{*this,        links_.owner, links_.cluster,
-                            links_.clock, links_.log,   links_.work};
+  TransferSender sender_{*this,        links_.owner, links_.cluster,
+                         links_.clock, links_.log,   links_.work};
   MemoryBudget budget_;  // declared before the queues, whose destructors use it
   StreamRoutes stream_routes_;
   NodeContacts contacts_;

@@ -104,7 +104,7 @@ void Queues::deposed(metadata::QueueUid uid) {
     free_in_steps([queue = found.mapped()] { return queue->forget_some(); });
   if (const auto group = groups_.find(uid); group != groups_.end())
     group->second->on_deposed(links_.self);
-  dead_letters_.forget(uid, DeadLetters::Why::deposed);
+  sender_.forget(uid, TransferSender::Why::deposed);
 }
 
 std::shared_ptr<ServedQueue> Queues::make_queue(metadata::QueueUid uid, std::uint64_t term,
@@ -385,7 +385,7 @@ void Queues::tick() {
   follow_memory_limit();
   budget_.recent().sweep();
   release_departures();
-  dead_letters_.retry_returned();
+  sender_.retry_returned();
   constexpr std::size_t kAtOnce = 2'000;
   for (std::size_t n = std::min(kAtOnce, proxies_.ticking.size());
        n > 0 && !proxies_.ticking.empty(); --n) {

@@ -1,5 +1,5 @@
 #pragma once
-// Gives a LetterRun to very many queues over several turns. Pure. Owner: DeadLetters.
+// Gives a LetterRun to very many queues over several turns. Pure. Owner: TransferSender.
 
 #include <cstddef>
 #include <map>

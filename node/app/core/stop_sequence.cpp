@@ -59,7 +59,7 @@ void StopSequence::begin(std::function<void()> done) {
     add_queue_debts();
   }
   core_.maintenance().app_stops();
-  core_.broker().queues().dead_letters().hold_back_all();
+  core_.broker().queues().sender().hold_back_all();
   core_.queue_groups().hand_leaders_over();  // so that no peer waits for a timeout
   core_.links().shell.stop_serving();
   core_.links().loop.want_turn();
@@ -83,7 +83,7 @@ void StopSequence::add_queue_debts() {
   using Obstacle = queue_logs::BacklogScheduler::Obstacle;
   broker::Broker& broker = core_.broker();
   debts_.add(kUncommittedBytes, [this] { return core_.queue_groups().bytes_in_flight(); });
-  debts_.add(kLettersUnderWay, [&broker] { return broker.queues().dead_letters().under_way(); });
+  debts_.add(kLettersUnderWay, [&broker] { return broker.queues().sender().under_way(); });
   debts_.add(kLettersOfEndingQueues,
              [&broker] { return broker.queue_deleter().awaited_messages(); });
   const queue_logs::BacklogScheduler& backlogs = core_.queue_groups().members().backlogs();
@@ -146,8 +146,7 @@ void StopSequence::report(const Debts::List& left) {
     else if (debt.kind != &kOpenConnections && debt.kind != &kUncommittedBytes)
       losses.push_back(debt);
   }
-  if (const std::uint64_t letters = core_.broker().queues().dead_letters().unawaited();
-      letters != 0)
+  if (const std::uint64_t letters = core_.broker().queues().sender().unawaited(); letters != 0)
     losses.push_back({&kUnawaitedLetters, letters});
   if (const std::uint64_t cut = cut_sessions_ + count_unfinished_sessions(core_.broker()); cut != 0)
     losses.push_back({&kDepartedClients, cut});

@@ -78,7 +78,7 @@ class QueueDebts::Wait {
   /// Returns true when the wait is over.
   bool review(Queue& source, bool is_due) {
     // A node that stops or drains wakes no queue whose dead letters have had to wait.
-    const bool may_sleep = is_due && held_ == 0 && broker_.queues().dead_letters().holds_back();
+    const bool may_sleep = is_due && held_ == 0 && broker_.queues().sender().holds_back();
     measure(source);
     if (std::exchange(needs_wake_, false) || may_sleep) ServedContents::wake(source);
     debts_.review(broker_.steady_ms(), broker_.env().stores().syncs_ms(kLetterSyncs));
@@ -223,7 +223,7 @@ std::uint64_t QueueDebts::owed_to(metadata::QueueUid uid, metadata::QueueUid tar
                                   bool with_unrouted) const {
   const auto queue = broker_.queues().queue(uid);
   if (!queue) return 0;
-  const std::uint64_t known = broker_.queues().dead_letters().owed(uid, target);
+  const std::uint64_t known = broker_.queues().sender().owed(uid, target);
   const OwedLetters owed = ServedContents::owed_letters(*queue);
   const auto stuck = stuck_.find(uid);
   if (!with_unrouted || !owed.span || stuck == stuck_.end() ||

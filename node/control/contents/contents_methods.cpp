@@ -156,7 +156,7 @@ class LoadContents final : public ContentsCall {
     (*item.result)["leaving"] = loaded.leaving;
     if (loaded.leaving == 0) return;
     if (const metadata::QueueDef* full = call_.broker().catalogue().find_queue(
-            queues.dead_letters().refuser_of_restored(item.def.uid)))
+            queues.sender().refuser_of_restored(item.def.uid)))
       (*item.result)["refused_by"] = printable(full->name);
     if (const auto queue = queues.served(item.def.uid); queue && flag_in(item.args, "retry"))
       queue->retry_dead_letters();

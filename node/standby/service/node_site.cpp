@@ -173,8 +173,7 @@ json::object NodeSite::describe(bool count) {
       suspects.emplace_back(member.name);
   const bool quiet = count && site().passive() && !has_clients() && all_queues_passive(broker) &&
                      app_.queue_groups().bytes_in_flight() == 0 &&
-                     broker.queues().dead_letters().under_way() == 0 &&
-                     !has_commits_under_way(broker);
+                     broker.queues().sender().under_way() == 0 && !has_commits_under_way(broker);
   return {{"port", port()},
           {"revision", site().revision},
           {"quiet", quiet},

@@ -52,7 +52,7 @@ TEST_F(LetterRunsTest, DeadLettersShareLogEntriesAndKeepTheirOrder) {
   const Bodies sent = fill("q", 2'000);
   advance(100);
   EXPECT_LT(env_.logs.at(uid("dead"))->last, 20U);
-  EXPECT_EQ(broker_->queues().dead_letters().under_way(), 0U);
+  EXPECT_EQ(broker_->queues().sender().under_way(), 0U);
   consume(client_, "dead", "c");
   EXPECT_EQ(receive_all(), sent);
 }
@@ -119,7 +119,7 @@ TEST_F(WideRunsTest, VeryManyTargetsGetTheLettersInSeveralTurnsAndInOrder) {
   for (int n = 1; n <= kTargets; ++n) ASSERT_EQ(ready(std::to_string(n)), 3U);
   consume(client_, last_, "c");
   EXPECT_EQ(receive_all(), sent);
-  EXPECT_EQ(broker_->queues().dead_letters().under_way(), 0U);
+  EXPECT_EQ(broker_->queues().sender().under_way(), 0U);
 }
 
 TEST_F(WideRunsTest, ARunOutlastsItsSourceAndOneOfItsTargets) {
@@ -131,7 +131,7 @@ TEST_F(WideRunsTest, ARunOutlastsItsSourceAndOneOfItsTargets) {
   client_.send(amqp::encode_frame(1, source) + amqp::encode_frame(1, target));
   sync();
   EXPECT_EQ(ready(last_), 1U);
-  EXPECT_EQ(broker_->queues().dead_letters().under_way(), 0U);
+  EXPECT_EQ(broker_->queues().sender().under_way(), 0U);
 }
 
 /// A queue is deleted before it has had the turns for its rejections.
@@ -201,7 +201,7 @@ TEST_F(LastLettersTest, ANodeThatStopsDoesNotHoldThemBack) {
   source_.exclusive = true;
   keep_letters();
   hold(3'000);
-  broker_->queues().dead_letters().hold_back_all();
+  broker_->queues().sender().hold_back_all();
   reject_in_steps(3'000);
   worker_.send(0, amqp::ConnectionClose{});
   expect_all_letters();
@@ -358,7 +358,7 @@ TEST_F(LastLettersTest, AStopCanSeeThemWhileAnUnusedQueueIsBeingChecked) {
 }
 
 TEST_F(LastLettersTest, AStopCanSeeThoseThatTheirSourceHasRemoved) {
-  const DeadLetters& letters = broker_->queues().dead_letters();
+  const TransferSender& letters = broker_->queues().sender();
   hold(10);
   reject_in_steps(10);
   turn();
@@ -368,7 +368,7 @@ TEST_F(LastLettersTest, AStopCanSeeThoseThatTheirSourceHasRemoved) {
 }
 
 TEST_F(LastLettersTest, AStopDoesNotCountThoseThatTheirSourceKeepsAsLost) {
-  const DeadLetters& letters = broker_->queues().dead_letters();
+  const TransferSender& letters = broker_->queues().sender();
   keep_letters();
   hold(10);
   reject_in_steps(10);

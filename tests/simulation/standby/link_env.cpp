@@ -205,7 +205,7 @@ bool LinkEnv::becomes_quiet(std::uint64_t revision) {
   if (std::exchange(client_, nullptr)) return false;
   return app_.broker().vhost("/")->policy_pass.expired() &&
          app_.queue_groups().bytes_in_flight() == 0 &&
-         app_.broker().queues().dead_letters().under_way() == 0;
+         app_.broker().queues().sender().under_way() == 0;
 }
 
 void LinkEnv::await_quiet(std::uint64_t revision, standby::Reply reply) {

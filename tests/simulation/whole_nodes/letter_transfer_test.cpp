@@ -52,7 +52,7 @@ class LetterTransferTest : public ::testing::Test {
                  metadata::PutPolicy{{"/", "expiry", "^source$", "queues", definition}});
   }
   bool await_letters_under_way() {
-    const auto& letters = broker_of(0).queues().dead_letters();
+    const auto& letters = broker_of(0).queues().sender();
     for (int ms = 0; ms < 5'000 && letters.under_way() == 0; ++ms) site_.run_for(1);
     return letters.under_way() != 0;
   }

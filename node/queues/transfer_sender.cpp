@@ -1,4 +1,4 @@
-#include "node/queues/dead_letters.h"
+#include "node/queues/transfer_sender.h"
 
 #include <algorithm>
 #include <iterator>
@@ -30,8 +30,8 @@ RestoreMark restore_mark_in(const Departure& way) {
 
 }  // namespace
 
-void DeadLetters::collect(const metadata::QueueDef& source, LetterStrategy strategy,
-                          const Delivery& message, const Departure& way, bool has_failed) {
+void TransferSender::collect(const metadata::QueueDef& source, LetterStrategy strategy,
+                             const Delivery& message, const Departure& way, bool has_failed) {
   while (open_ && (open_->source() != source.uid || open_->strategy() != strategy ||
                    open_->restore_mark() != restore_mark_in(way) ||
                    !open_->has_room_for(way, message.ticket)))
@@ -51,7 +51,7 @@ void DeadLetters::collect(const metadata::QueueDef& source, LetterStrategy strat
   if (source.delays) flush();
 }
 
-void DeadLetters::flush() {
+void TransferSender::flush() {
   if (!open_) return;
   const RunRef run = std::exchange(open_, nullptr);  // A target may have dead letters of its own.
   const RunKey key{run->source(), ++last_run_};
@@ -68,13 +68,14 @@ void DeadLetters::flush() {
   end_wait(key);
 }
 
-void DeadLetters::send(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
+void TransferSender::send(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const Departure way = owner_.depart(queue, message, reason, true);
   for (const auto target : way.held) owner_.fed_held_queue(queue.def().uid, target);
   collect(queue.def(), LetterStrategy::unawaited, message, way);
 }
 
-bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
+bool TransferSender::send_awaited(QueueEndpoint& queue, const Delivery& message,
+                                  DeathReason reason) {
   const Key key{queue.def().uid, message.position};
   Departure way = owner_.depart(queue, message, reason, true,
                                 retried_.awaited.targets_of(key.first, key.second));
@@ -96,7 +97,7 @@ bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, De
   return true;
 }
 
-void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
+void TransferSender::send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const metadata::QueueDef& def = queue.def();
   Departure way = owner_.depart(queue, message, reason, false);
   const bool reached_some = leave_out_reached({def.uid, message.position}, way);
@@ -114,8 +115,8 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   collect(def, LetterStrategy::kept, message, way, lacks_route || must_wait);
 }
 
-bool DeadLetters::send_parcel(metadata::QueueUid source, const Delivery& message,
-                              const ParcelAttempt& attempt) {
+bool TransferSender::send_parcel(metadata::QueueUid source, const Delivery& message,
+                                 const ParcelAttempt& attempt) {
   constexpr WorkUnits kParcelCost = 2'000, kParcelBytesPerUnit = 4;
   while (open_) flush();
   if (wide_runs_.has_run_of(source)) return false;
@@ -138,8 +139,8 @@ bool DeadLetters::send_parcel(metadata::QueueUid source, const Delivery& message
   return true;
 }
 
-bool DeadLetters::leave_out_waiting(Position position, OpenParcel& parcel,
-                                    const ParcelAttempt& attempt) const {
+bool TransferSender::leave_out_waiting(Position position, OpenParcel& parcel,
+                                       const ParcelAttempt& attempt) const {
   TargetLines& lines = attempt.lines;
   std::vector<TargetLines::Stop> route;
   for (const auto& [target, records] : parcel.parts) {
@@ -172,7 +173,7 @@ bool DeadLetters::leave_out_waiting(Position position, OpenParcel& parcel,
 }
 
 /// A queue that this node has never known may have been declared through another node just now.
-bool DeadLetters::has_ended(metadata::QueueUid target, const TargetLines& lines) const {
+bool TransferSender::has_ended(metadata::QueueUid target, const TargetLines& lines) const {
   constexpr Millis kDeclarationSpreadMs = 3'000;  // to every node with a lease
   const TransferHost& host = queues_;
   if (const auto queue = host.find_target(target)) return metadata::is_remainder(queue->def());
@@ -182,13 +183,13 @@ bool DeadLetters::has_ended(metadata::QueueUid target, const TargetLines& lines)
                     (host.knows_later_queue(target) || now - *since >= kDeclarationSpreadMs));
 }
 
-void DeadLetters::note_held(const Key& key, const Departure& way) {
+void TransferSender::note_held(const Key& key, const Departure& way) {
   for (const auto& target : way.targets)
     if (std::ranges::binary_search(way.held, target->def().uid))
       retried_.awaited.add(key.first, key.second, target->def().uid);
 }
 
-bool DeadLetters::leave_out_held(const metadata::QueueDef& source, Departure& way) {
+bool TransferSender::leave_out_held(const metadata::QueueDef& source, Departure& way) {
   return std::erase_if(way.targets, [&](const auto& target) {
            if (!std::ranges::binary_search(way.held, target->def().uid)) return false;
            if (waits_.held.emplace(source.uid, target->def().uid).second)
@@ -198,13 +199,13 @@ bool DeadLetters::leave_out_held(const metadata::QueueDef& source, Departure& wa
          }) != 0;
 }
 
-TargetLines* DeadLetters::lines_of(metadata::QueueUid source, LetterStrategy strategy) const {
+TargetLines* TransferSender::lines_of(metadata::QueueUid source, LetterStrategy strategy) const {
   const auto queue = strategy >= LetterStrategy::kept ? queues_.queue(source) : nullptr;
   if (!queue) return nullptr;
   return strategy == LetterStrategy::parcel ? parcel_lines_of(*queue) : target_lines_of(*queue);
 }
 
-std::uint64_t DeadLetters::owed(metadata::QueueUid source, metadata::QueueUid target) const {
+std::uint64_t TransferSender::owed(metadata::QueueUid source, metadata::QueueUid target) const {
   std::uint64_t count = retried_.awaited.count(source, target);
   for (const LetterStrategy strategy : {LetterStrategy::kept, LetterStrategy::parcel})
     if (const TargetLines* const lines = lines_of(source, strategy))
@@ -212,8 +213,8 @@ std::uint64_t DeadLetters::owed(metadata::QueueUid source, metadata::QueueUid ta
   return count;
 }
 
-bool DeadLetters::leave_out_waiting(const metadata::QueueDef& source, Position position,
-                                    Departure& way, bool reached_some) {
+bool TransferSender::leave_out_waiting(const metadata::QueueDef& source, Position position,
+                                       Departure& way, bool reached_some) {
   TargetLines* const lines = lines_of(source.uid, LetterStrategy::kept);
   if (lines == nullptr) {  // The leadership has just ended.
     way.targets.clear();
@@ -242,7 +243,7 @@ bool DeadLetters::leave_out_waiting(const metadata::QueueDef& source, Position p
 }
 
 /// The lines learn of a refusal at once, so that no later message is sent in between.
-void DeadLetters::tell_lines(const RunKey& key, metadata::QueueUid target) {
+void TransferSender::tell_lines(const RunKey& key, metadata::QueueUid target) {
   using Answer = TargetLines::Answer;
   const LetterRun& run = *sent_.at(key);
   TargetLines* const lines = lines_of(key.first, run.strategy());
@@ -274,7 +275,8 @@ void DeadLetters::tell_lines(const RunKey& key, metadata::QueueUid target) {
 }
 
 /// The rules follow those for a publish with a confirm, because the source forgets the message.
-bool DeadLetters::awaits_metadata(const metadata::QueueDef& source, const std::string* exchange) {
+bool TransferSender::awaits_metadata(const metadata::QueueDef& source,
+                                     const std::string* exchange) {
   const metadata::Freshness freshness = cluster_.freshness();
   // An exclusive queue may end at any moment, and would take its waiting dead letters along.
   if (freshness.is_current || source.exclusive) return false;
@@ -289,11 +291,11 @@ bool DeadLetters::awaits_metadata(const metadata::QueueDef& source, const std::s
 }
 
 /// A queue that is about to be deleted cannot leave its letters to a later leader.
-bool DeadLetters::holds_back(const metadata::QueueDef& def) const {
+bool TransferSender::holds_back(const metadata::QueueDef& def) const {
   return (holds_all_ && !owner_.awaits_letters_of(def.uid)) || wide_runs_.has_run_of(def.uid);
 }
 
-bool DeadLetters::may_repeat(metadata::QueueUid source) const {
+bool TransferSender::may_repeat(metadata::QueueUid source) const {
   const auto is_unrecognised = [this, source](const RunRef& run) {
     return run && run->source() == source && !run->is_recognised(owner_.has_lasting_transfers());
   };
@@ -302,19 +304,19 @@ bool DeadLetters::may_repeat(metadata::QueueUid source) const {
                      [&](const auto& entry) { return is_unrecognised(entry.second); });
 }
 
-void DeadLetters::follow_freshness() {
+void TransferSender::follow_freshness() {
   if (!awaiting_metadata_.empty() &&
       awaited_in_ != std::pair(cluster_.freshness(), cluster_.lacks_majority()))
     waiting_.merge(std::exchange(awaiting_metadata_, {}));
 }
 
-bool DeadLetters::is_down(metadata::QueueUid target) const {
+bool TransferSender::is_down(metadata::QueueUid target) const {
   const TransferHost& host = queues_;
   const auto queue = host.find_target(target);
   return queue && outlives_its_node(queue->def()) && !queue->reachable();
 }
 
-bool DeadLetters::drops_oldest(metadata::QueueUid target) const {
+bool TransferSender::drops_oldest(metadata::QueueUid target) const {
   const auto queue = queues_.endpoint(target);
   if (!queue || !queue->reachable()) return false;
   const QueueSettings settings = owner_.settings_for(queue->def());
@@ -324,7 +326,7 @@ bool DeadLetters::drops_oldest(metadata::QueueUid target) const {
          (settings.max_length || settings.max_length_bytes);
 }
 
-metadata::QueueUid DeadLetters::refuser_of_restored(metadata::QueueUid source) const {
+metadata::QueueUid TransferSender::refuser_of_restored(metadata::QueueUid source) const {
   constexpr Millis kLatelyMs = 5'000;  // outlasts the pause of a target's line
   const auto found = restore_refusals_.find(source);
   if (found == restore_refusals_.end() || clock_.steady_ms() - found->second.second > kLatelyMs)
@@ -332,7 +334,7 @@ metadata::QueueUid DeadLetters::refuser_of_restored(metadata::QueueUid source) c
   return found->second.first;
 }
 
-bool DeadLetters::leave_out_reached(const Key& key, Departure& way) const {
+bool TransferSender::leave_out_reached(const Key& key, Departure& way) const {
   const std::vector<std::uint64_t> reached = retried_.reached.targets_of(key.first, key.second);
   if (reached.empty()) return false;
   std::erase_if(way.targets, [&](const auto& target) {
@@ -341,12 +343,12 @@ bool DeadLetters::leave_out_reached(const Key& key, Departure& way) const {
   return true;
 }
 
-void DeadLetters::forget_targets(const Key& key) {
+void TransferSender::forget_targets(const Key& key) {
   retried_.reached.remove(key.first, key.second);
   retried_.awaited.remove(key.first, key.second);
 }
 
-void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
+void TransferSender::on_settled(const RunKey& key, metadata::QueueUid target) {
   const auto found = sent_.find(key);
   if (found == sent_.end()) return;  // The queue has since been deleted or led by another member.
   LetterRun& run = *found->second;
@@ -356,7 +358,7 @@ void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
 }
 
 /// The default strategy gives a letter up only for a target that is full or transient.
-void DeadLetters::on_refused(LetterRun& run, metadata::QueueUid target) {
+void TransferSender::on_refused(LetterRun& run, metadata::QueueUid target) {
   const LetterRun::Part& part = run.parts().at(target);
   const bool is_doubted =
       run.tenure() != 0 && was_refused_for(*part.batch, RefusalReason::old_tenure);
@@ -375,7 +377,7 @@ void DeadLetters::on_refused(LetterRun& run, metadata::QueueUid target) {
   run.fail_refused(target);
 }
 
-void DeadLetters::end_wait(const RunKey& key) {
+void TransferSender::end_wait(const RunKey& key) {
   const auto found = sent_.find(key);
   if (found == sent_.end() || !found->second->end_wait()) return;
   // The run owns the batch that is being answered, so it must outlive this call in any case.
@@ -384,14 +386,14 @@ void DeadLetters::end_wait(const RunKey& key) {
   owner_.want_turn();
 }
 
-void DeadLetters::answer() {
+void TransferSender::answer() {
   flush();
   if (is_in_line_ || !report_some()) return;
   is_in_line_ = true;
   work_.add([this] { return is_in_line_ = report_some(); });
 }
 
-bool DeadLetters::report_some() {
+bool TransferSender::report_some() {
   while (!answered_.empty()) {
     if (!work_.budget().has_room()) return true;
     const RunRef run = std::move(answered_.front());
@@ -404,7 +406,7 @@ bool DeadLetters::report_some() {
   return false;
 }
 
-void DeadLetters::report(const LetterRun& run) {
+void TransferSender::report(const LetterRun& run) {
   const auto queue = queues_.queue(run.source());
   if (!queue) return;
   const auto& letters = run.letters();
@@ -425,8 +427,8 @@ void DeadLetters::report(const LetterRun& run) {
   }
 }
 
-void DeadLetters::retry_unless(Waits& waits,
-                               const std::function<bool(metadata::QueueUid)>& goes_on) {
+void TransferSender::retry_unless(Waits& waits,
+                                  const std::function<bool(metadata::QueueUid)>& goes_on) {
   std::erase_if(waits, [&](const auto& pair) {
     if (goes_on(pair.second)) return false;
     released_.insert(pair.first);
@@ -438,7 +440,7 @@ void DeadLetters::retry_unless(Waits& waits,
 /// Forgets the queue's dead letters in flight. The next leader sends them again, and a target
 /// might not recognise a much later copy from this node. A deleted queue's parcels are
 /// still delivered, and so are its dead letters with the default strategy.
-void DeadLetters::forget(metadata::QueueUid queue, Why why) {
+void TransferSender::forget(metadata::QueueUid queue, Why why) {
   if (open_ && open_->source() == queue) flush();
   const auto first = sent_.lower_bound({queue, 0}), end = sent_.lower_bound({queue + 1, 0});
   for (auto at = first; at != end; ++at) {
@@ -458,14 +460,14 @@ void DeadLetters::forget(metadata::QueueUid queue, Why why) {
 }
 
 /// Limits logging to once a minute for each queue.
-bool DeadLetters::may_tell(metadata::QueueUid queue) {
+bool TransferSender::may_tell(metadata::QueueUid queue) {
   Millis& told = told_[queue];
   if (told != 0 && clock_.steady_ms() - told < kTellAgain) return false;
   told = std::max<Millis>(clock_.steady_ms(), 1);
   return true;
 }
 
-void DeadLetters::tell_dropped(metadata::QueueUid queue) {
+void TransferSender::tell_dropped(metadata::QueueUid queue) {
   const auto source = queues_.served(queue);
   if (!source || !may_tell(queue)) return;
   log_.warning(LogArea::queue,
@@ -474,7 +476,7 @@ void DeadLetters::tell_dropped(metadata::QueueUid queue) {
                source->def().name, source->def().vhost);
 }
 
-void DeadLetters::tell_kept(const metadata::QueueDef& def, std::string_view why) {
+void TransferSender::tell_kept(const metadata::QueueDef& def, std::string_view why) {
   if (!may_tell(def.uid)) return;
   log_.warning(LogArea::queue, "{} '{}' in vhost '{}' are kept and published again later: {}",
                def.delays ? "delayed messages of exchange" : "dead letters of queue", def.name,

@@ -32,10 +32,10 @@ enum class LetterStrategy : std::uint8_t;
 
 /// Consecutive dead letters of a queue are collected in a LetterRun until flush(). Owner: the
 /// queues.
-class DeadLetters {
+class TransferSender {
  public:
-  DeadLetters(Queues& queues, QueuesOwner& owner, const ClusterView& cluster, const Clock& clock,
-              Logger& log, WorkLine& work)
+  TransferSender(Queues& queues, QueuesOwner& owner, const ClusterView& cluster, const Clock& clock,
+                 Logger& log, WorkLine& work)
       : queues_(queues), owner_(owner), cluster_(cluster), clock_(clock), log_(log), work_(work) {}
 
   /// Sends a dead letter at most once. The source queue has already removed the message.
@@ -58,7 +58,9 @@ class DeadLetters {
     retry_unless(waits_.held, is_held);
   }
   /// The same for a queue that was down. Call periodically.
-  void retry_returned() { retry_unless(waits_.down, std::bind_front(&DeadLetters::is_down, this)); }
+  void retry_returned() {
+    retry_unless(waits_.down, std::bind_front(&TransferSender::is_down, this));
+  }
   /// The full queue that has just refused messages of a restore which `source` keeps; 0 = none.
   metadata::QueueUid refuser_of_restored(metadata::QueueUid source) const;
   /// The number of messages that a queue of this node has routed to `target`, and still keeps for
