@@ -114,24 +114,10 @@ std::vector<std::string> Forwarding::settings_of(const Name& name, const json::v
   return values;
 }
 
-std::set<QueueName> Forwarding::targets_of(const QueueName& source) {
-  std::set<QueueName> targets;
-  const Name name{source.vhost, source.name};
-  const auto add = [&](const Destination& destination) {
-    const std::set<QueueName>& queues = reached(destination);
-    targets.insert(queues.begin(), queues.end());
-  };
-  if (source.delayed) {
-    add({source.vhost, source.name, std::nullopt});
-    targets.erase(source);  // a due message is not delayed again
-    return targets;
-  }
-  if (const auto shovels = shovels_.find(name); shovels != shovels_.end())
-    for (const Destination& destination : shovels->second) add(destination);
-  for (const Destination& destination : federated_from(name)) add(destination);
-  targets.erase(source);  // a link to a queue of the same name leads to another broker
+std::vector<Forwarding::Destination> Forwarding::dead_lettered_from(const QueueName& source) {
   const auto declared = queues_.find(source);
-  if (declared == queues_.end()) return targets;
+  if (declared == queues_.end()) return {};
+  const Name name{source.vhost, source.name};
   const json::value& queue = *declared->second;
   const auto exchanges = settings_of(name, queue, "x-dead-letter-exchange", "dead-letter-exchange");
   const auto keys =
@@ -140,8 +126,40 @@ std::set<QueueName> Forwarding::targets_of(const QueueName& source) {
   const bool key_is_known =
       value_in(value_in(queue, "arguments"), "x-dead-letter-routing-key").is_string() ||
       (exchanges.size() == 1 && keys.size() == 1);
+  std::vector<Destination> destinations;
+  destinations.reserve(exchanges.size());
   for (const std::string& exchange : exchanges)
-    add({source.vhost, exchange, key_is_known ? AnyOr(keys.front()) : std::nullopt});
+    destinations.push_back(
+        {source.vhost, exchange, key_is_known ? AnyOr(keys.front()) : std::nullopt});
+  return destinations;
+}
+
+std::vector<Forwarding::Destination> Forwarding::destinations_of(const QueueName& source,
+                                                                 broker::WayRoute route) {
+  using broker::WayRoute;
+  if (source.delayed != (route == WayRoute::holding_exchange)) return {};
+  const Name name{source.vhost, source.name};
+  switch (route) {
+    case WayRoute::none: break;  // ReadOrder follows these ways by further rounds.
+    case WayRoute::dead_letter_exchange: return dead_lettered_from(source);
+    case WayRoute::holding_exchange: return {{source.vhost, source.name, std::nullopt}};
+    case WayRoute::shovel: return shovels_[name];
+    case WayRoute::upstream: return federated_from(name);
+  }
+  return {};
+}
+
+/// Only a dead letter returns to its source. A due message is not delayed again, and a link to a
+/// queue of the same name leads to another broker.
+std::set<QueueName> Forwarding::targets_of(const QueueName& source) {
+  std::set<broker::WayRoute> routes;
+  for (const broker::WayRow& way : broker::kTransferWays) routes.insert(way.route);
+  std::set<QueueName> targets;
+  for (const broker::WayRoute route : routes)
+    for (const Destination& destination : destinations_of(source, route))
+      for (const QueueName& queue : reached(destination))
+        if (queue != source || route == broker::WayRoute::dead_letter_exchange)
+          targets.insert(queue);
   return targets;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// Finds the queues that the broker itself may move a queue's messages to: by dead-lettering, by a
-// shovel or a federation link, or at the end of a delay. The answer may name too many queues, but
+// Finds the queues that the broker itself may move a queue's messages to, by those of its ways
+// (node/message/transfer_ways.h) that follow a definition. The answer may name too many queues, but
 // never too few. Pure.
 
 #include <boost/json/value.hpp>
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "node/backup/saved_queue.h"
+#include "node/message/transfer_ways.h"
 
 namespace warren::access {
 class Patterns;
@@ -46,6 +47,8 @@ class Forwarding {
     AnyOr upstream_queue;  ///< nothing: each queue takes from the queue of its own name
   };
 
+  std::vector<Destination> destinations_of(const QueueName& source, broker::WayRoute route);
+  std::vector<Destination> dead_lettered_from(const QueueName& source);
   std::vector<Destination> federated_from(const Name& source);
   void add_shovel(const boost::json::value& from, const std::string& queue,
                   const boost::json::value& to, const AnyOr& exchange, const AnyOr& key);
