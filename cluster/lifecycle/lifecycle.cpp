@@ -13,15 +13,14 @@ namespace json = boost::json;
 
 namespace {
 
-RamNodeExpiry::View expiry_view(const Host& host, const PeerStatus& status) {
+MemberExpiry::View expiry_view(const Host& host, const PeerStatus& status) {
   const Member* app = host.serving_member();
   if (app == nullptr) return {};
   std::set<std::string> heard;
   for (const auto& [id, member] : app->catalogue().members())
     if (const auto* brief = status.last_brief(id); brief != nullptr && brief->hears)
       heard.insert(brief->hears->begin(), brief->hears->end());
-  RamNodeExpiry::View view{
-      app->knows_leader() && app->without_majority_ms() == 0, app->leads(), {}};
+  MemberExpiry::View view{app->knows_leader() && app->without_majority_ms() == 0, app->leads(), {}};
   for (const auto& [id, member] : app->catalogue().members())
     if (const raft::NodeId node(id); node != app->self())
       view.peers.push_back(
@@ -29,7 +28,7 @@ RamNodeExpiry::View expiry_view(const Host& host, const PeerStatus& status) {
   return view;
 }
 
-RamNodeExpiry::Links expiry_links(Host& host, const PeerStatus& status, MemberChanges& changes) {
+MemberExpiry::Links expiry_links(Host& host, const PeerStatus& status, MemberChanges& changes) {
   const auto ask_briefs = [&host](const std::vector<std::string>& names,
                                   std::function<void(const Host::Answers&)> done) {
     host.ask_members(names, "node_brief", {}, host.options().status_timeout_ms, std::move(done));
@@ -52,7 +51,7 @@ Lifecycle::Lifecycle(Host& host)
     : host_(host),
       env_(host.env()),
       operations_(host.operations()),
-      ram_node_expiry_(expiry_links(host, peer_status_, member_changes_)),
+      member_expiry_(expiry_links(host, peer_status_, member_changes_)),
       older_cluster_watch_({env_, operations_,
                             [this](membership::LocalState state) { save_state(std::move(state)); },
                             [this] { restart_broker(); }},
@@ -207,7 +206,7 @@ void Lifecycle::tick() {
   peer_status_.ask_briefs();
   // A removal deletes the node's queues, which silence may do only after `net_ticktime`.
   if (const Options& options = host_.options(); options.forget_ram_nodes_after_ms != 0)
-    ram_node_expiry_.tick(std::max(
+    member_expiry_.tick(std::max(
         {options.forget_ram_nodes_after_ms, options.net_ticktime_ms, options.suspect_max_ms}));
 }
 
@@ -220,7 +219,7 @@ void Lifecycle::watch_leader() {
 void Lifecycle::app_stopped() {
   last_resort_.closed();
   absences_.app_stopped();
-  ram_node_expiry_.app_stopped();
+  member_expiry_.app_stopped();
   roster_.app_stopped();
   peer_status_.app_stopped();
   partition_watch_.app_stopped();

@@ -10,9 +10,9 @@
 #include "cluster/lifecycle/last_resort.h"
 #include "cluster/lifecycle/lost_members.h"
 #include "cluster/lifecycle/member_changes.h"
+#include "cluster/lifecycle/member_expiry.h"
 #include "cluster/lifecycle/partition_watch.h"
 #include "cluster/lifecycle/peer_status.h"
-#include "cluster/lifecycle/ram_node_expiry.h"
 #include "cluster/lifecycle/roster.h"
 #include "cluster/lifecycle/two_node_failover.h"
 #include "cluster/lifecycle/vote_hand_over.h"
@@ -80,7 +80,7 @@ class Lifecycle {
   VoteHandOver vote_hand_over_{host_, std::bind_front(&PeerStatus::tell_members, &peer_status_)};
   TwoNodeFailover two_node_failover_{host_};
   PartitionWatch partition_watch_{host_, peer_status_};
-  RamNodeExpiry ram_node_expiry_;
+  MemberExpiry member_expiry_;
   membership::OlderClusterWatch older_cluster_watch_;
   membership::Rejoin rejoin_{env_, operations_, host_.options().returns_after_removal,
                              host_.options().forget_ram_nodes_after_ms != 0};

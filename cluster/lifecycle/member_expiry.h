@@ -14,7 +14,7 @@
 
 namespace warren::lifecycle {
 
-class RamNodeExpiry {
+class MemberExpiry {
  public:
   struct Peer {
     metadata::MemberDef member;
@@ -34,7 +34,7 @@ class RamNodeExpiry {
     std::function<void(const metadata::MemberDef&)> forget;
   };
 
-  explicit RamNodeExpiry(Links links);
+  explicit MemberExpiry(Links links);
 
   /// Call on every tick while the setting is on.
   void tick(Millis limit_ms);

@@ -1,13 +1,13 @@
-#include "cluster/lifecycle/ram_node_expiry.h"
+#include "cluster/lifecycle/member_expiry.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace warren::lifecycle {
 
-RamNodeExpiry::RamNodeExpiry(Links links) : links_(std::move(links)) {}
+MemberExpiry::MemberExpiry(Links links) : links_(std::move(links)) {}
 
-void RamNodeExpiry::tick(Millis limit_ms) {
+void MemberExpiry::tick(Millis limit_ms) {
   constexpr Millis kIntervalMs = 500;
   if (links_.now() - measured_at_ < kIntervalMs) return;
   const View view = links_.view();
@@ -26,14 +26,14 @@ void RamNodeExpiry::tick(Millis limit_ms) {
   });
 }
 
-void RamNodeExpiry::app_stopped() {
+void MemberExpiry::app_stopped() {
   absent_ms_.clear();
   was_whole_ = false;
   inquiry_.reset();
 }
 
 /// A silent disc node or witness may be cut off together with the RAM node, and still hear it.
-void RamNodeExpiry::measure(const View& view) {
+void MemberExpiry::measure(const View& view) {
   constexpr Millis kStallMs = 2'000;
   const Millis now = links_.now();
   const Millis elapsed = now - std::exchange(measured_at_, now);
@@ -52,7 +52,7 @@ void RamNodeExpiry::measure(const View& view) {
 }
 
 /// A node that has returned during a disturbance gets time to connect after it.
-const RamNodeExpiry::Peer* RamNodeExpiry::first_expired(const View& view, Millis limit_ms) const {
+const MemberExpiry::Peer* MemberExpiry::first_expired(const View& view, Millis limit_ms) const {
   constexpr Millis kReconnectMs = 60'000;
   if (!view.leads || undisturbed_ms_ < std::min(limit_ms, kReconnectMs)) return nullptr;
   for (const Peer& peer : view.peers)
@@ -63,7 +63,7 @@ const RamNodeExpiry::Peer* RamNodeExpiry::first_expired(const View& view, Millis
 }
 
 /// The view is read again, because this node may have stalled while it waited for the briefs.
-void RamNodeExpiry::conclude(const Host::Answers& briefs, Millis limit_ms) {
+void MemberExpiry::conclude(const Host::Answers& briefs, Millis limit_ms) {
   const View view = links_.view();
   measure(view);
   for (const Peer& asked : view.peers) {

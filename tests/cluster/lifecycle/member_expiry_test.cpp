@@ -1,6 +1,6 @@
 // The conditions under which the metadata's leader forgets an absent RAM node.
 
-#include "cluster/lifecycle/ram_node_expiry.h"
+#include "cluster/lifecycle/member_expiry.h"
 
 #include <gtest/gtest.h>
 
@@ -14,7 +14,7 @@ constexpr Millis kMinute = 60'000, kLimit = 10 * kMinute;
 using Names = std::vector<std::string>;
 
 /// This node leads. A disc node and a witness answer, and a RAM node is silent.
-struct RamNodeExpiryTest : testing::Test {
+struct MemberExpiryTest : testing::Test {
   void run(Millis span) {
     for (const Millis end = now + span; now < end; now += 50) {
       expiry.tick(kLimit);
@@ -37,7 +37,7 @@ struct RamNodeExpiryTest : testing::Test {
   }
 
   Millis now{1'000};
-  RamNodeExpiry::View view{true,
+  MemberExpiry::View view{true,
                            true,
                            {{{.id = 2, .name = "disc"}, true},
                             {{.id = 3, .name = "witness", .witness = true}, true},
@@ -47,7 +47,7 @@ struct RamNodeExpiryTest : testing::Test {
   bool holds_answers{false};
   Names asked, forgotten;
   std::function<void(const Host::Answers&)> pending;
-  RamNodeExpiry expiry{
+  MemberExpiry expiry{
       {[this] { return now; }, [this] { return view; },
        [this](const Names& names, std::function<void(const Host::Answers&)> done) {
          asked = names;
@@ -56,18 +56,18 @@ struct RamNodeExpiryTest : testing::Test {
        [this](const metadata::MemberDef& member) { forgotten.push_back(member.name); }}};
 };
 
-TEST_F(RamNodeExpiryTest, ARemovalComesAtTheLimitAndIsRepeatedIfItFails) {
+TEST_F(MemberExpiryTest, ARemovalComesAtTheLimitAndIsRepeatedIfItFails) {
   expect_removal_after(kLimit);
   run(kMinute);
   EXPECT_EQ(forgotten, (Names{"ram", "ram"}));
 }
 
-TEST_F(RamNodeExpiryTest, TheOnlyDiscNodeDecidesAlone) {
+TEST_F(MemberExpiryTest, TheOnlyDiscNodeDecidesAlone) {
   view.peers = {view.peers.back()};
   expect_removal_after(kLimit);
 }
 
-TEST_F(RamNodeExpiryTest, NoNodeIsForgottenWhileADiscNodeOrAWitnessIsSilent) {
+TEST_F(MemberExpiryTest, NoNodeIsForgottenWhileADiscNodeOrAWitnessIsSilent) {
   for (const std::size_t silent : {0U, 1U}) {
     view.peers[silent].answers = false;
     run(2 * kLimit);
@@ -76,7 +76,7 @@ TEST_F(RamNodeExpiryTest, NoNodeIsForgottenWhileADiscNodeOrAWitnessIsSilent) {
   expect_removal_after(kLimit);
 }
 
-TEST_F(RamNodeExpiryTest, AStallAndALostMajorityDoNotCount) {
+TEST_F(MemberExpiryTest, AStallAndALostMajorityDoNotCount) {
   run(kLimit / 2);
   now += 2 * kLimit;
   run(500);
@@ -86,7 +86,7 @@ TEST_F(RamNodeExpiryTest, AStallAndALostMajorityDoNotCount) {
   expect_removal_after(kLimit / 2);
 }
 
-TEST_F(RamNodeExpiryTest, AConnectionRestartsTheCount) {
+TEST_F(MemberExpiryTest, AConnectionRestartsTheCount) {
   run(kLimit - kMinute);
   view.peers.back().is_connected = true;
   run(1'000);
@@ -94,14 +94,14 @@ TEST_F(RamNodeExpiryTest, AConnectionRestartsTheCount) {
   expect_removal_after(kLimit);
 }
 
-TEST_F(RamNodeExpiryTest, ANodeThatAnotherMemberHearsStays) {
+TEST_F(MemberExpiryTest, ANodeThatAnotherMemberHearsStays) {
   heard_by_others = {"ram"};
   run(3 * kLimit);
   EXPECT_EQ(asked, (Names{"disc", "witness"}));
   EXPECT_EQ(forgotten, Names{});
 }
 
-TEST_F(RamNodeExpiryTest, AFollowerCountsButOnlyALeaderWithAllAnswersDecides) {
+TEST_F(MemberExpiryTest, AFollowerCountsButOnlyALeaderWithAllAnswersDecides) {
   view.leads = false;
   run(2 * kLimit);
   view.leads = true;
@@ -111,7 +111,7 @@ TEST_F(RamNodeExpiryTest, AFollowerCountsButOnlyALeaderWithAllAnswersDecides) {
   expect_removal_after(2'000);
 }
 
-TEST_F(RamNodeExpiryTest, AnswersFromBeforeAStallDecideNothing) {
+TEST_F(MemberExpiryTest, AnswersFromBeforeAStallDecideNothing) {
   holds_answers = true;
   run(kLimit + kMinute);
   now += kMinute;
@@ -120,7 +120,7 @@ TEST_F(RamNodeExpiryTest, AnswersFromBeforeAStallDecideNothing) {
   expect_removal_after(kMinute);
 }
 
-TEST_F(RamNodeExpiryTest, ARestartBeginsTheCountAgain) {
+TEST_F(MemberExpiryTest, ARestartBeginsTheCountAgain) {
   holds_answers = true;
   run(kLimit + kMinute);
   expiry.app_stopped();
