@@ -63,7 +63,8 @@ std::vector<std::string> peers_on_hosts(const std::vector<std::string>& hosts, c
   std::set<std::string> names;
   for (std::string host : hosts) {
     if (!host.empty() && host.back() == '.') host.pop_back();
-    if (!long_names) host = host.substr(0, host.find('.'));
+    const bool is_address = host.find_first_not_of("0123456789.") == host.npos || host.find(':') != host.npos;
+    if (!long_names && !is_address) host = host.substr(0, host.find('.'));
     if (!host.empty()) names.insert(prefix + host);
   }
   return {names.begin(), names.end()};

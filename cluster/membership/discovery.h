@@ -58,7 +58,7 @@ LocalState as_founder(LocalState state, const std::string& self, std::string clu
                       const std::vector<PeerAnswer>& answers);
 
 /// The nodes on the hosts that the addresses of a seed name lead back to (CLU-21, `dns`): each has our
-/// own node's first part, and a host name as long as ours. Ascending, each once.
+/// own node's first part, and a host name as long as ours. An IP address stays whole. Ascending, each once.
 std::vector<std::string> peers_on_hosts(const std::vector<std::string>& hosts, const std::string& self);
 
 /// A list that grows while nodes come up (DNS) is complete for founding when it names this node and as many

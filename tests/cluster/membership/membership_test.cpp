@@ -295,6 +295,8 @@ TEST(DiscoveryTest, CLU_21_NamesBehindASeedName) {
   EXPECT_EQ(peers_on_hosts(hosts, "hare@n1.example.org"),
             (std::vector<std::string>{"hare@n1.example.org", "hare@n2.example.org"}));
   EXPECT_TRUE(peers_on_hosts({}, "rabbit@n1").empty());
+  EXPECT_EQ(peers_on_hosts({"10.0.0.1", "10.0.0.2.", "::ffff:10.0.0.3", "7.example.org"}, "rabbit@n1"),
+            (std::vector<std::string>{"rabbit@10.0.0.1", "rabbit@10.0.0.2", "rabbit@7", "rabbit@::ffff:10.0.0.3"}));
 }
 
 TEST(DiscoveryTest, CLU_22_AListThatGrowsFoundsNothingTooEarly) {
