@@ -49,6 +49,20 @@ VoterCandidates disc_members(const std::map<std::uint64_t, metadata::MemberDef>&
   return out;
 }
 
+/// An even number of voters survives no more failures than one fewer, so the vote of a lost node
+/// only raises the majority. Any majority of the former voters is also one of the remaining voters.
+std::optional<raft::Config> without_lost_vote(const raft::Config& current, raft::NodeId self,
+                                              const Look& look,
+                                              const std::function<bool(raft::NodeId)>& is_lost) {
+  if (current.joint() || current.voters.size() < 4 || current.voters.size() % 2 == 1)
+    return std::nullopt;
+  for (const raft::NodeId node : current.voters)
+    if (node != self && is_lost(node) && !look(node).connected &&
+        goes_on_without(current, node, look))
+      return without_vote(current, node);
+  return std::nullopt;
+}
+
 }  // namespace
 
 bool limits_voters(const std::map<std::uint64_t, metadata::MemberDef>& members) {
@@ -69,7 +83,10 @@ Result<void> has_room_for_member(const metadata::Catalogue& catalogue) {
 std::optional<raft::Config> next_metadata_step(
     const std::map<std::uint64_t, metadata::MemberDef>& members, const raft::Config& current,
     raft::NodeId self, const Look& look, const std::function<bool(raft::NodeId)>& is_lost) {
-  if (!limits_voters(members)) return next_step(members, current, self, look);
+  if (!limits_voters(members)) {
+    auto step = next_step(members, current, self, look);
+    return step ? step : without_lost_vote(current, self, look, is_lost);
+  }
   if (current.joint()) return std::nullopt;
 
   // A voter that is merely silent keeps its seat, so that a restart changes nothing.
@@ -99,10 +116,7 @@ std::optional<raft::Config> next_metadata_step(
     if (node == self || is_chosen(node) || !goes_on_without(current, node, look)) continue;
     // Within the limit, hand_over_step() alone decides about the vote of a node that stops.
     if (look(node).rests && current.voters.size() <= kMostMetadataVoters) continue;
-    std::vector<raft::NodeId> voters = current.voters, learners = current.learners;
-    std::erase(voters, node);
-    learners.push_back(node);
-    return raft::make_config(std::move(voters), std::move(learners));
+    return without_vote(current, node);
   }
   return std::nullopt;
 }

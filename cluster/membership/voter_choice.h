@@ -27,8 +27,9 @@ bool limits_voters(const metadata::Catalogue& catalogue);
 /// Whether the metadata group can take one more node. Errors: exhausted.
 Result<void> has_room_for_member(const metadata::Catalogue& catalogue);
 
-/// The next membership of the metadata group. It is the result of next_step() unless
-/// limits_voters() holds. Otherwise the votes are spread evenly over the zones, and a node that
+/// The next membership of the metadata group. Unless limits_voters() holds, it is the result
+/// of next_step(), and one of an even number of voters loses its vote if `is_lost` holds for it.
+/// Otherwise the votes are spread evenly over the zones, and a node that
 /// stands by replaces a voter that stops or for which `is_lost` holds. The new voter gets its vote
 /// before the old one loses its own.
 std::optional<raft::Config> next_metadata_step(

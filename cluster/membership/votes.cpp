@@ -7,8 +7,6 @@
 
 namespace warren::membership {
 
-namespace {
-
 raft::Config without_vote(const raft::Config& current, raft::NodeId node) {
   std::vector<raft::NodeId> voters = current.voters;
   std::vector<raft::NodeId> learners = current.learners;
@@ -16,8 +14,6 @@ raft::Config without_vote(const raft::Config& current, raft::NodeId node) {
   learners.push_back(node);
   return raft::make_config(std::move(voters), std::move(learners));
 }
-
-}  // namespace
 
 Look look_at(const Standings& standings, GroupKind kind,
              std::function<bool(raft::NodeId)> is_caught_up) {

@@ -53,4 +53,7 @@ std::optional<raft::Config> hand_over_step(const raft::Config& current, raft::No
 /// is not known to be committed.
 bool has_to_give(const raft::Config& current, bool changing, raft::NodeId self, const Look& look);
 
+/// The membership in which the voter `node` is a learner.
+raft::Config without_vote(const raft::Config& current, raft::NodeId node);
+
 }  // namespace warren::membership

@@ -69,6 +69,22 @@ TEST(VoterChoice, NoZoneHasHalfOfTheVotesIfThatCanBeAvoided) {
   }
 }
 
+TEST(VoterChoice, ALostNodeHasNoVoteWhileThatWouldMakeTheNumberEven) {
+  for (const auto& [zones, voters] :
+       {std::pair("--", 2U), {"---", 3U}, {"----", 3U}, {"-----", 5U}}) {
+    ZonedCluster cluster(zones);
+    cluster.settle();
+    cluster.down = {2};
+    EXPECT_EQ(cluster.settle(), 0);
+    cluster.lost = {2};
+    cluster.settle();
+    EXPECT_EQ(cluster.config.voters.size(), voters) << zones;
+    cluster.down.clear();
+    cluster.settle();
+    EXPECT_EQ(cluster.config.voters.size(), cluster.members.size()) << zones;
+  }
+}
+
 TEST(VoterChoice, AtMostSevenNodesVoteAndTheOthersLearn) {
   for (const auto& [zones, voters] : {std::pair("aaabbbccc", "aaabbcc"),
                                       {"-------------------------", "-------"},
