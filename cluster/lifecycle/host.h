@@ -32,6 +32,8 @@ struct Options {
   Millis force_boot_wait_ms{defaults::kForceBootWaitMs};
   /// 0 means never.
   Millis forget_ram_nodes_after_ms{defaults::finite_or_zero(defaults::kForgetRamNodesAfterMs)};
+  Millis cleanup_interval_ms{0};  ///< 0 means that nobody looks for vanished members.
+  bool cleanup_removes{false};    ///< the opposite of `only_log_warning`
   bool autoheal{defaults::kPartitionHandling == "autoheal"};
   bool returns_after_removal{false};  ///< see membership::Rejoin
   std::map<std::string, std::string> node_tags;
@@ -68,6 +70,11 @@ class Host {
   /// Founds a cluster, or joins that of the discovered peers. A member waits in
   /// OlderClusterWatch::before_start instead.
   virtual void form(membership::Done done) = 0;
+  /// Asks peer discovery for the names of all nodes. Errors: any failure, also of a part; and a
+  /// backend that cannot list the nodes.
+  virtual void list_members(membership::PeerSource::Found found) = 0;
+  /// Adds an event to the cluster's timeline. The form is that of AuditLine::subject().
+  virtual void record_event(std::string line) = 0;
   /// The result of membership::introduction with this node's settings. Requires: member().
   virtual std::vector<metadata::Command> introduction() const = 0;
 

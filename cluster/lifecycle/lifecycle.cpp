@@ -1,9 +1,12 @@
 #include "cluster/lifecycle/lifecycle.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "base/audit.h"
 #include "cluster/membership/voter_choice.h"
 #include "cluster/replica/health/health_monitor.h"
 
@@ -13,7 +16,8 @@ namespace json = boost::json;
 
 namespace {
 
-MemberExpiry::View expiry_view(const Host& host, const PeerStatus& status) {
+MemberExpiry::View expiry_view(const Host& host, const PeerStatus& status,
+                               const DiscoveryWatch& watch) {
   const Member* app = host.serving_member();
   if (app == nullptr) return {};
   std::set<std::string> heard;
@@ -21,28 +25,46 @@ MemberExpiry::View expiry_view(const Host& host, const PeerStatus& status) {
     if (const auto* brief = status.last_brief(id); brief != nullptr && brief->hears)
       heard.insert(brief->hears->begin(), brief->hears->end());
   MemberExpiry::View view{app->knows_leader() && app->without_majority_ms() == 0, app->leads(), {}};
+  const membership::Counted counted = app->counted();
   for (const auto& [id, member] : app->catalogue().members())
     if (const raft::NodeId node(id); node != app->self())
-      view.peers.push_back(
-          {member, app->answers(node), host.is_connected(node) || heard.contains(member.name)});
+      view.peers.push_back({member, app->answers(node),
+                            host.is_connected(node) || heard.contains(member.name),
+                            counted.config.is_voter(node), watch.agrees_to_remove(id)});
+  view.is_changing = counted.changing || counted.config.joint() ||
+                     std::ranges::any_of(counted.config.voters, [app](raft::NodeId voter) {
+                       return app->catalogue().find_member(voter.value) == nullptr;
+                     });
   return view;
 }
 
-MemberExpiry::Links expiry_links(Host& host, const PeerStatus& status, MemberChanges& changes) {
+MemberExpiry::Links expiry_links(Host& host, const PeerStatus& status, const DiscoveryWatch& watch,
+                                 MemberChanges& changes) {
   const auto ask_briefs = [&host](const std::vector<std::string>& names,
                                   std::function<void(const Host::Answers&)> done) {
     host.ask_members(names, "node_brief", {}, host.options().status_timeout_ms, std::move(done));
   };
-  const auto forget = [&host, &changes](const metadata::MemberDef& member) {
-    host.env().warn("RAM node " + member.name +
-                    " is being removed from the cluster, because it has been absent for longer "
-                    "than warren.forget_ram_nodes_after");
-    changes.dismiss(member.node_id, [&host, name = member.name](const Result<void>& removed) {
+  const auto forget = [&host, &changes](const metadata::MemberDef& member,
+                                        MemberExpiry::Cause cause,
+                                        const std::function<void()>& done) {
+    const bool has_vanished = cause == MemberExpiry::Cause::vanished;
+    host.env().warn(fmt::format(
+        "{} {} is being removed from the cluster, because {}", member.ram ? "RAM node" : "node",
+        member.name,
+        has_vanished ? "a majority cannot reach it and peer discovery no longer names it"
+                     : "it has been absent for longer than warren.forget_ram_nodes_after"));
+    host.record_event(AuditLine("node_expired")
+                          .add("node", member.name)
+                          .add("cause", has_vanished ? "vanished" : "absent")
+                          .subject());
+    changes.dismiss(member.node_id, [&host, done, name = member.name](const Result<void>& removed) {
       if (!removed) host.env().warn("the removal of " + name + " failed: " + removed.error().text);
+      done();
     });
   };
-  return {[&host] { return host.now(); }, [&host, &status] { return expiry_view(host, status); },
-          ask_briefs, forget};
+  return {[&host] { return host.now(); },
+          [&host, &status, &watch] { return expiry_view(host, status, watch); }, ask_briefs,
+          forget};
 }
 
 }  // namespace
@@ -51,7 +73,7 @@ Lifecycle::Lifecycle(Host& host)
     : host_(host),
       env_(host.env()),
       operations_(host.operations()),
-      member_expiry_(expiry_links(host, peer_status_, member_changes_)),
+      member_expiry_(expiry_links(host, peer_status_, discovery_watch_, member_changes_)),
       older_cluster_watch_({env_, operations_,
                             [this](membership::LocalState state) { save_state(std::move(state)); },
                             [this] { restart_broker(); }},
@@ -193,7 +215,7 @@ void Lifecycle::await_vote_until(Millis until, const std::function<void()>& done
 }
 
 void Lifecycle::tick() {
-  member_changes_.reconcile();
+  member_changes_.reconcile(std::bind_front(&DiscoveryWatch::is_omitted, &discovery_watch_));
   lost_members_.tick();
   older_cluster_watch_.tick(host_.now());
   watch_leader();
@@ -204,21 +226,27 @@ void Lifecycle::tick() {
   two_node_failover_.tick(absences_.any_absent());
   partition_watch_.tick();
   peer_status_.ask_briefs();
+  discovery_watch_.tick();
+  const Options& options = host_.options();
   // A removal deletes the node's queues, which silence may do only after `net_ticktime`.
-  if (const Options& options = host_.options(); options.forget_ram_nodes_after_ms != 0)
-    member_expiry_.tick(std::max(
-        {options.forget_ram_nodes_after_ms, options.net_ticktime_ms, options.suspect_max_ms}));
+  const Millis ram_limit_ms = options.forget_ram_nodes_after_ms == 0
+                                  ? 0
+                                  : std::max({options.forget_ram_nodes_after_ms,
+                                              options.net_ticktime_ms, options.suspect_max_ms});
+  if (ram_limit_ms != 0 || options.cleanup_removes) member_expiry_.tick(ram_limit_ms);
 }
 
 void Lifecycle::watch_leader() {
   if (const auto leader = roster_.heard_leader())
-    rejoin_.tick(host_.now(), *leader != 0, [this] { begin_new_run(false); });
+    rejoin_.tick(host_.now(), *leader != 0, host_.options().cleanup_removes,
+                 [this] { begin_new_run(false); });
   roster_.tick();
 }
 
 void Lifecycle::app_stopped() {
   last_resort_.closed();
   absences_.app_stopped();
+  discovery_watch_.app_stopped();
   member_expiry_.app_stopped();
   roster_.app_stopped();
   peer_status_.app_stopped();
@@ -244,6 +272,7 @@ membership::NodeBrief Lifecycle::brief() const {
   brief.in_maintenance = member.is_resting();
   brief.disc_stalls = member.replica().health().disc_stalls();
   brief.hears = heard_members(member);
+  brief.vanished = discovery_watch_.opinions();
   brief.ended = absences_.proven_ends();
   return brief;
 }

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "cluster/lifecycle/absence_watch.h"
+#include "cluster/lifecycle/discovery_watch.h"
 #include "cluster/lifecycle/host.h"
 #include "cluster/lifecycle/last_resort.h"
 #include "cluster/lifecycle/lost_members.h"
@@ -55,6 +56,7 @@ class Lifecycle {
   VoteHandOver& vote_hand_over() { return vote_hand_over_; }
   TwoNodeFailover& two_node_failover() { return two_node_failover_; }
   const AbsenceWatch& absences() const { return absences_; }
+  const DiscoveryWatch& discovery_watch() const { return discovery_watch_; }
   const PartitionWatch& partition_watch() const { return partition_watch_; }
   membership::OlderClusterWatch& older_cluster_watch() { return older_cluster_watch_; }
 
@@ -80,6 +82,7 @@ class Lifecycle {
   VoteHandOver vote_hand_over_{host_, std::bind_front(&PeerStatus::tell_members, &peer_status_)};
   TwoNodeFailover two_node_failover_{host_};
   PartitionWatch partition_watch_{host_, peer_status_};
+  DiscoveryWatch discovery_watch_{host_, peer_status_};
   MemberExpiry member_expiry_;
   membership::OlderClusterWatch older_cluster_watch_;
   membership::Rejoin rejoin_{env_, operations_, host_.options().returns_after_removal,

@@ -25,21 +25,24 @@ constexpr Millis kAgainMs = 3'000;
 
 }  // namespace
 
-/// Turns the request into one that replaces the member of the same name, if there is one.
-Result<membership::JoinRequest> MemberChanges::as_replacement(membership::JoinRequest request) {
+membership::LostIdentity::Facts group_facts(const Member& app) {
   using Group = membership::LostIdentity::Group;
-  request.takes_name = false;
-  const Member& app = *host_.member();
-  const auto* former = app.catalogue().find_member(std::string_view(request.name));
-  if (former == nullptr || former->node_id == request.node_id) return request;
   const auto queue = [&app](metadata::QueueUid uid) {
     const raft::Core* core = app.replica().core(uid);
     return Group{app.leader_of(uid), core == nullptr ? nullptr : &core->config()};
   };
   const raft::Core* core = app.metadata_core();
   const Group metadata = core == nullptr ? Group{} : Group{core->leader(), &core->config()};
-  const auto may = lost_identity_.may_replace(
-      *former, {app.catalogue(), app.standings(), metadata, queue}, host_.now());
+  return {app.catalogue(), app.standings(), metadata, queue};
+}
+
+/// Turns the request into one that replaces the member of the same name, if there is one.
+Result<membership::JoinRequest> MemberChanges::as_replacement(membership::JoinRequest request) {
+  request.takes_name = false;
+  const Member& app = *host_.member();
+  const auto* former = app.catalogue().find_member(std::string_view(request.name));
+  if (former == nullptr || former->node_id == request.node_id) return request;
+  const auto may = lost_identity_.may_replace(*former, group_facts(app), host_.now());
   if (!may) return may.error();
   request.replaces = former->node_id;
   request.lost = true;
@@ -149,7 +152,7 @@ void MemberChanges::announce_tags(Member& app) {
 }
 
 /// One step of the group's membership towards the catalogue's list, while this node leads.
-void MemberChanges::reconcile() {
+void MemberChanges::reconcile(const std::function<bool(raft::NodeId)>& is_omitted) {
   Member* app = host_.member();
   if (app != nullptr && !env_.state().taking_over) announce_tags(*app);
   // While the state file says so, a restart takes the group over again. Until that ends, no other
@@ -158,8 +161,9 @@ void MemberChanges::reconcile() {
   const membership::Look look = membership::look_at(
       app->standings(), membership::GroupKind::metadata,
       [app](raft::NodeId node) { return membership::caught_up(*app->metadata_core(), node); });
-  const auto is_lost = [app](raft::NodeId node) {
-    return app->standings().of(node).has(membership::Reason::long_absent);
+  const auto is_lost = [&](raft::NodeId node) {
+    return app->standings().of(node).has(membership::Reason::long_absent) ||
+           (is_omitted && is_omitted(node));
   };
   const auto& catalogue = app->catalogue();
   const auto step = membership::next_metadata_step(catalogue.members(), app->counted().config,

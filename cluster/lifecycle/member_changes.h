@@ -15,6 +15,9 @@
 
 namespace warren::lifecycle {
 
+/// This node's knowledge of the Raft groups. The result refers to `app`.
+membership::LostIdentity::Facts group_facts(const Member& app);
+
 class MemberChanges {
  public:
   MemberChanges(Host& host, Roster& roster) : host_(host), env_(host.env()), roster_(roster) {}
@@ -26,7 +29,8 @@ class MemberChanges {
   /// runs.
   void dismiss(const std::string& node_id, Completion done);
   /// Call on every tick. Records this node's tags, and changes the group's membership.
-  void reconcile();
+  /// `is_omitted` names the unreachable members that peer discovery no longer lists.
+  void reconcile(const std::function<bool(raft::NodeId)>& is_omitted = {});
   /// Call when the app has started. Removes the members that a forced start left behind.
   void leave_behind();
   /// Call when the app has started. Carries out `forget_cluster_node --offline`.

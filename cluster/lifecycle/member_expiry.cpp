@@ -3,7 +3,34 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/raft/quorum.h"
+
 namespace warren::lifecycle {
+
+namespace {
+
+/// The briefs of the members that answer.
+using Testimony = std::vector<std::pair<const MemberExpiry::Peer*, membership::NodeBrief>>;
+
+/// The leader agrees, and is a voter. One member that hears or needs the node overrules all others.
+bool is_removal_agreed(const MemberExpiry::View& view, const Testimony& testimony,
+                       const MemberExpiry::Peer& gone) {
+  if (!gone.has_vanished || gone.answers) return false;
+  const std::string node_id = membership::to_hex(gone.member.node_id);
+  std::size_t agreeing = 1;
+  for (const auto& [peer, brief] : testimony) {
+    if (brief.hears->contains(gone.member.name)) return false;
+    for (const auto& [id, obstacle] : brief.vanished) {
+      if (id != node_id) continue;
+      if (!obstacle.empty()) return false;
+      agreeing += peer->votes ? 1 : 0;
+    }
+  }
+  return raft::is_majority(agreeing,
+                           1 + std::ranges::count(view.peers, true, &MemberExpiry::Peer::votes));
+}
+
+}  // namespace
 
 MemberExpiry::MemberExpiry(Links links) : links_(std::move(links)) {}
 
@@ -12,7 +39,9 @@ void MemberExpiry::tick(Millis limit_ms) {
   if (links_.now() - measured_at_ < kIntervalMs) return;
   const View view = links_.view();
   measure(view);
-  if (inquiry_ || first_expired(view, limit_ms) == nullptr) return;
+  const bool misses_one = view.leads && links_.now() >= retry_at_ &&
+                          std::ranges::any_of(view.peers, &Peer::has_vanished);
+  if (inquiry_ || (!misses_one && first_expired(view, limit_ms) == nullptr)) return;
   std::vector<std::string> names;
   for (const Peer& peer : view.peers)
     if (peer.answers) names.push_back(peer.member.name);
@@ -54,7 +83,8 @@ void MemberExpiry::measure(const View& view) {
 /// A node that has returned during a disturbance gets time to connect after it.
 const MemberExpiry::Peer* MemberExpiry::first_expired(const View& view, Millis limit_ms) const {
   constexpr Millis kReconnectMs = 60'000;
-  if (!view.leads || undisturbed_ms_ < std::min(limit_ms, kReconnectMs)) return nullptr;
+  if (limit_ms == 0 || !view.leads || undisturbed_ms_ < std::min(limit_ms, kReconnectMs))
+    return nullptr;
   for (const Peer& peer : view.peers)
     if (const auto found = absent_ms_.find(peer.member.id);
         found != absent_ms_.end() && found->second >= limit_ms)
@@ -66,6 +96,7 @@ const MemberExpiry::Peer* MemberExpiry::first_expired(const View& view, Millis l
 void MemberExpiry::conclude(const Host::Answers& briefs, Millis limit_ms) {
   const View view = links_.view();
   measure(view);
+  Testimony testimony;
   for (const Peer& asked : view.peers) {
     if (!asked.answers) continue;
     const auto answer = briefs.find(asked.member.name);
@@ -74,12 +105,26 @@ void MemberExpiry::conclude(const Host::Answers& briefs, Millis limit_ms) {
     if (!brief || !brief->hears) return;
     for (const Peer& peer : view.peers)
       if (brief->hears->contains(peer.member.name)) absent_ms_.erase(peer.member.id);
+    testimony.emplace_back(&asked, *brief);
   }
+  if (view.leads && view.has_majority && !view.is_changing && links_.now() >= retry_at_)
+    for (const Peer& peer : view.peers)
+      if (is_removal_agreed(view, testimony, peer)) return remove(peer.member, Cause::vanished);
   const Peer* expired = first_expired(view, limit_ms);
   if (expired == nullptr) return;
   constexpr Millis kRetryMs = 60'000;  // in case the removal fails
   absent_ms_[expired->member.id] = limit_ms - kRetryMs;
-  links_.forget(expired->member);
+  remove(expired->member, Cause::absent_ram_node);
+}
+
+void MemberExpiry::remove(const metadata::MemberDef& member, Cause cause) {
+  constexpr Millis kPauseMs = 5'000;
+  inquiry_ = std::make_shared<char>();
+  links_.forget(member, cause, [this, inquiry = std::weak_ptr<char>(inquiry_)] {
+    if (inquiry.expired()) return;
+    inquiry_.reset();
+    retry_at_ = links_.now() + kPauseMs;
+  });
 }
 
 }  // namespace warren::lifecycle

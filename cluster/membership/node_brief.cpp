@@ -190,6 +190,7 @@ json::object to_json(const NodeBrief& brief) {
     out[key] = BriefWriter::write(value);
   });
   if (!brief.ended.empty()) out["ended"] = BriefWriter::write(brief.ended);
+  if (!brief.vanished.empty()) out["vanished"] = BriefWriter::write(brief.vanished);
   if (brief.sequence != 0) out["sequence"] = BriefWriter::write(brief.sequence);
   if (brief.links) out["links"] = BriefWriter::write(brief.links);
   return out;
@@ -210,6 +211,7 @@ std::optional<NodeBrief> brief_from_json(const json::value& value) {
   visit_brief(brief, texts,
               [&](std::string_view key, auto& into) { BriefReader::field(value, key, into); });
   BriefReader::field(value, "ended", brief.ended);
+  BriefReader::field(value, "vanished", brief.vanished);
   BriefReader::field(value, "sequence", brief.sequence);
   BriefReader::field(value, "links", brief.links);
   brief.in_maintenance = texts.maintenance != kInService;

@@ -69,6 +69,9 @@ struct NodeBrief {
   NamedValues<std::uint64_t> incarnations;  ///< the highest seen of each peer, by its node id
   /// The incarnations whose end is proven, by node id. An empty list is not sent.
   NamedValues<std::uint64_t> ended;
+  /// The unreachable members that peer discovery omits, by node id. Each has this node's reason to
+  /// keep it, or "" if this node agrees to its removal. An empty list is not sent.
+  NamedValues<std::string> vanished;
   std::optional<std::int64_t> started_ms;
   /// Rises with each brief of one process.
   std::uint64_t sequence{0};

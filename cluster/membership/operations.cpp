@@ -24,12 +24,16 @@ Done explain_left(const std::string& self_name, Done done) {
   };
 }
 
-/// The cluster may have removed a RAM node without an operator, who then needs an explanation.
+/// The cluster may have removed a node without an operator, who then needs an explanation.
 Error removal_error(const LocalState& self, const std::string& self_name, const std::string& member) {
   Error error = inconsistent(self_name, member);
   if (self.ram)
     error.text += ". This RAM node was removed from the cluster. Start it with warren.forget_ram_nodes_after set, and it joins "
                   "again by itself; or type 'rabbitmqctl force_reset' and join again";
+  else
+    error.text += ". This node was removed from the cluster, and its data is untouched. To join as a new member and keep the "
+                  "old store aside, type 'rabbitmqctl force_boot' and start it while it can reach the cluster; to discard "
+                  "the data, type 'rabbitmqctl force_reset'";
   return error;
 }
 

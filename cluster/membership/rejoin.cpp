@@ -108,22 +108,25 @@ void Rejoin::retry(const std::function<void()>& attempt, const Finished& done) {
   });
 }
 
-void Rejoin::tick(Millis now, bool hears_leader, const std::function<void()>& restart) {
-  if ((!may_return() && !awaits_admission()) || hears_leader || operations_.busy()) {
+void Rejoin::tick(Millis now, bool hears_leader, bool expects_removal,
+                  const std::function<void()>& restart) {
+  if ((!expects_removal && !may_return() && !awaits_admission()) || hears_leader ||
+      operations_.busy()) {
     ask_at_ = 0;
     return;
   }
   if (ask_at_ == 0) ask_at_ = now + kRemovalCheckMs;
   if (now < ask_at_ || std::exchange(asking_, true)) return;
-  operations_.probe_members(
-      [this, restart, run = env_.state().incarnation](const std::vector<PeerAnswer>& answers) {
-        asking_ = false;
-        if (std::exchange(ask_at_, 0) == 0 || env_.state().incarnation != run) return;
-        const std::string member = member_to_return_through(answers);
-        if (member.empty() || operations_.busy()) return;
-        env_.warn(member + " reports that this node was removed; the broker starts again");
-        restart();
-      });
+  operations_.probe_members([this, restart, expects_removal, run = env_.state().incarnation](
+                                const std::vector<PeerAnswer>& answers) {
+    asking_ = false;
+    if (std::exchange(ask_at_, 0) == 0 || env_.state().incarnation != run) return;
+    const std::string member = expects_removal ? member_that_reports_removal(env_.state(), answers)
+                                               : member_to_return_through(answers);
+    if (member.empty() || operations_.busy()) return;
+    env_.warn(member + " reports that this node was removed; the broker starts again");
+    restart();
+  });
 }
 
 }  // namespace warren::membership

@@ -36,7 +36,10 @@ class Rejoin {
 
   /// Call at least once a second while the app starts or runs. A node that was removed while no
   /// member could tell it never hears a leader. `restart` must then start the app again.
-  void tick(Millis now, bool hears_leader, const std::function<void()>& restart);
+  /// With `expects_removal`, that also happens to a node that may not return, whose start then
+  /// fails with advice.
+  void tick(Millis now, bool hears_leader, bool expects_removal,
+            const std::function<void()>& restart);
 
  private:
   bool may_return() const {

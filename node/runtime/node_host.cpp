@@ -7,6 +7,7 @@
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
 #include "node/runtime/peer_discovery.h"
+#include "node/runtime/timeline/timeline_service.h"
 
 namespace warren::server {
 
@@ -35,6 +36,11 @@ class NodeHost final : public lifecycle::Host {
     options_.returns_after_removal = from.in_kubernetes || from.replace_lost_identity;
     options_.forget_ram_nodes_after_ms =
         from.forget_ram_nodes_after_ms == config::kInfinity ? 0 : from.forget_ram_nodes_after_ms;
+    options_.cleanup_removes = !from.cleanup_only_warns;
+    const bool cleans_up =
+        node_.config().is_given("cluster_formation.node_cleanup.interval") ||
+        node_.config().is_given("cluster_formation.node_cleanup.only_log_warning");
+    options_.cleanup_interval_ms = cleans_up ? from.cleanup_interval_ms : 0;
     options_.autoheal = from.partition_handling == "autoheal";
     if (options_.node_tags != from.node_tags) options_.node_tags = from.node_tags;
     return options_;
@@ -61,6 +67,12 @@ class NodeHost final : public lifecycle::Host {
   }
   void outrun(std::uint64_t known) override { node_.outrun(known); }
   void form(membership::Done done) override { cluster_.discovery().form(std::move(done)); }
+  void list_members(membership::PeerSource::Found found) override {
+    cluster_.discovery().list_members(found);
+  }
+  void record_event(std::string line) override {
+    node_.timeline->record(node_.loop().wall_ms(), std::move(line), false);
+  }
   std::vector<metadata::Command> introduction() const override {
     return with_configured_level(
         node_, membership::introduction(

@@ -73,13 +73,23 @@ void PeerDiscovery::discover(const membership::PeerSource::Found& found) {
   found(node_.settings().cluster.peers);
 }
 
+void PeerDiscovery::list_members(const membership::PeerSource::Found& found) {
+  const auto& settings = node_.settings().cluster;
+  if (settings.in_kubernetes && settings.discovery == "classic_config")
+    return found(
+        make_error(Errc::unsupported,
+                   "the backend k8s does not list the pods of a StatefulSet or of a seed node"));
+  settings.discovery == "dns" ? look_up_hosts(true, found) : discover(found);
+}
+
 std::optional<membership::PeerSource> PeerDiscovery::growing_peers() {
   const auto& settings = node_.settings().cluster;
   if (settings.discovery == "classic_config") return std::nullopt;
-  const auto find =
-      settings.discovery == "program" ? &PeerDiscovery::ask_program : &PeerDiscovery::look_up_hosts;
-  return membership::PeerSource{std::bind_front(find, this), true,
-                                static_cast<std::size_t>(settings.size_hint)};
+  const auto find = [this, by_program = settings.discovery ==
+                                        "program"](const membership::PeerSource::Found& found) {
+    by_program ? ask_program(found) : look_up_hosts(false, found);
+  };
+  return membership::PeerSource{find, true, static_cast<std::size_t>(settings.size_hint)};
 }
 
 /// The program may need the credentials of a cloud, but not those of the broker.
@@ -106,7 +116,7 @@ void PeerDiscovery::ask_program(const membership::PeerSource::Found& found) {
     found(make_error(Errc::unavailable, "too many look-ups of names are under way"));
 }
 
-void PeerDiscovery::look_up_hosts(const membership::PeerSource::Found& found) {
+void PeerDiscovery::look_up_hosts(bool needs_all, const membership::PeerSource::Found& found) {
   const std::string seed = node_.settings().cluster.dns_hostname;
   const bool by_dns = node_.settings().cluster.discovery == "dns";
   if (by_dns && seed.empty())
@@ -114,11 +124,12 @@ void PeerDiscovery::look_up_hosts(const membership::PeerSource::Found& found) {
                             "cluster_formation.peer_discovery_backend is dns, but "
                             "cluster_formation.dns.hostname is not set"));
   std::weak_ptr<char> alive = alive_;
-  const auto job = [this, alive, seed, by_dns,
+  const auto job = [this, alive, seed, by_dns, needs_all,
                     kubernetes = config::kubernetes_settings(node_.config()), found,
                     &loop = node_.loop()] {
     std::vector<std::string> nameless;
     auto hosts = by_dns ? hosts_behind(seed, nameless) : ask_kubernetes(kubernetes, kKubernetesMs);
+    if (needs_all && !nameless.empty()) hosts = make_error(Errc::unavailable, nameless.front());
     loop.post(
         [this, alive, by_dns, found, hosts = std::move(hosts), nameless = std::move(nameless)] {
           if (alive.expired()) return;

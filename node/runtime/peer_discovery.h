@@ -1,5 +1,5 @@
 #pragma once
-// Finds the peers of a first start: in the configuration, in DNS, through Kubernetes or from an
+// Finds the nodes of the cluster: in the configuration, in DNS, through Kubernetes or from an
 // operator's program. Look-ups block, so they run on other threads. cluster/membership/discovery.h
 // decides what the names mean.
 
@@ -27,11 +27,13 @@ class PeerDiscovery {
   void on_asked_by(const std::string& name);
   /// Reports the nodes that the configured backend finds now.
   void discover(const membership::PeerSource::Found& found);
+  /// The same for the removal of members, which must not rest on a guessed or incomplete list.
+  void list_members(const membership::PeerSource::Found& found);
 
  private:
   /// The source of a backend whose list grows while the nodes start, or nothing for a fixed list.
   std::optional<membership::PeerSource> growing_peers();
-  void look_up_hosts(const membership::PeerSource::Found& found);
+  void look_up_hosts(bool needs_all, const membership::PeerSource::Found& found);
   void ask_program(const membership::PeerSource::Found& found);
   void tell_pod_event(std::string message, bool warning);
   bool news_of_round(const std::string& text);

@@ -174,7 +174,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .max = 1'000'000'000,
        .unit = "s",
        .doc = "How often peer discovery is asked while a member is unreachable. Two answers in a row must omit a member before it "
-              "counts as [vanished](../operate/replacing-hosts.md)."},
+              "counts as [vanished](../operate/replacing-hosts.md). Discovery is asked only if this setting or the next is given."},
       {.key = "cluster_formation.node_cleanup.only_log_warning",
        .type = boolean,
        .default_text = "true",

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/plumbing/json_reader.h"
-#include "cluster/lifecycle/peer_status.h"
+#include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/feature_flags.h"
 #include "cluster/membership/impairments.h"
 #include "node/app/balancing.h"
@@ -149,6 +149,8 @@ class ProblemSurvey : public std::enable_shared_from_this<ProblemSurvey> {
     for (const std::string& problem : call_.app->balancing().summary().problems)
       record("no_room", "", "", problem);
     for (const transport::NodeWarning& one : call_.node.warnings->board()->warnings())
+      record(one.kind, "", one.node, one.text);
+    for (const auto& one : call_.node.cluster().lifecycle().discovery_watch().problems())
       record(one.kind, "", one.node, one.text);
     add_disabled_flags();
   }

@@ -32,6 +32,7 @@ class TimelineService : public std::enable_shared_from_this<TimelineService> {
   void app_stops();
   /// Call it with each tick of a running app.
   void tick();
+  void record(Millis wall_ms, std::string line, bool is_audited);
 
   /// Collects the pending events of this node and of the members that answer. `done` is called in a
   /// later turn, and after `limit_ms` at the latest.
@@ -47,7 +48,6 @@ class TimelineService : public std::enable_shared_from_this<TimelineService> {
 
   void begin_origin();
   void follow_identity();
-  void record(Millis wall_ms, std::string line, bool is_audited);
   void record_about_self(const char* kind);
   void accept(const timeline::EventRef& event);
   /// Records a few pending events. Returns true if more are pending.

@@ -1,4 +1,4 @@
-// The conditions under which the metadata's leader forgets an absent RAM node.
+// The conditions under which the metadata's leader forgets a member.
 
 #include "cluster/lifecycle/member_expiry.h"
 
@@ -26,7 +26,10 @@ struct MemberExpiryTest : testing::Test {
     brief.hears = heard_by_others;
     Host::Answers briefs;
     for (const std::string& name : asked)
-      if (name != mute) briefs.emplace(name, membership::to_json(brief));
+      if (name != mute) {
+        brief.vanished = opinions[name];
+        briefs.emplace(name, membership::to_json(brief));
+      }
     std::exchange(pending, nullptr)(briefs);
   }
   void expect_removal_after(Millis span) {
@@ -38,11 +41,14 @@ struct MemberExpiryTest : testing::Test {
 
   Millis now{1'000};
   MemberExpiry::View view{true,
-                           true,
-                           {{{.id = 2, .name = "disc"}, true},
-                            {{.id = 3, .name = "witness", .witness = true}, true},
-                            {{.id = 4, .name = "ram", .ram = true}}}};
+                          true,
+                          {{{.id = 2, .name = "disc"}, true},
+                           {{.id = 3, .name = "witness", .witness = true}, true},
+                           {{.id = 4, .name = "ram", .ram = true}}}};
   std::set<std::string> heard_by_others;
+  std::map<std::string, membership::NamedValues<std::string>> opinions;  ///< by member
+  std::function<void()> end_removal;
+  bool holds_removals{false};
   std::string mute;
   bool holds_answers{false};
   Names asked, forgotten;
@@ -53,7 +59,11 @@ struct MemberExpiryTest : testing::Test {
          asked = names;
          pending = std::move(done);
        },
-       [this](const metadata::MemberDef& member) { forgotten.push_back(member.name); }}};
+       [this](const metadata::MemberDef& member, MemberExpiry::Cause, std::function<void()> done) {
+         forgotten.push_back(member.name);
+         end_removal = std::move(done);
+         if (!holds_removals) end_removal();
+       }}};
 };
 
 TEST_F(MemberExpiryTest, ARemovalComesAtTheLimitAndIsRepeatedIfItFails) {
@@ -126,6 +136,50 @@ TEST_F(MemberExpiryTest, ARestartBeginsTheCountAgain) {
   expiry.app_stopped();
   holds_answers = false;
   expect_removal_after(kLimit);
+}
+
+/// Of five voters, x and y have vanished in the leader's opinion. The RAM node r answers.
+struct VanishedMemberTest : MemberExpiryTest {
+  VanishedMemberTest() {
+    view.peers = {{{.id = 2, .name = "a"}, true, true, true},
+                  {{.id = 3, .name = "b"}, true, true, true},
+                  {{.id = 4, .name = "r", .ram = true}, true, true},
+                  {{.id = 5, .node_id = "x", .name = "x"}, false, false, true, true},
+                  {{.id = 6, .node_id = "y", .name = "y"}, false, false, true, true}};
+    opinions["a"] = opinions["b"] = {{membership::to_hex("x"), ""}, {membership::to_hex("y"), ""}};
+    holds_removals = true;
+  }
+  Names removed_in_a_minute() {
+    run(kMinute);
+    return std::exchange(forgotten, {});
+  }
+};
+
+TEST_F(VanishedMemberTest, AMajorityOfTheVotersMustAgree) {
+  std::swap(opinions["b"], opinions["r"]);
+  EXPECT_EQ(removed_in_a_minute(), Names{});
+  std::swap(opinions["b"], opinions["r"]);
+  EXPECT_EQ(removed_in_a_minute(), Names{"x"});
+}
+
+TEST_F(VanishedMemberTest, OneMemberThatNeedsTheNodeKeepsItButNotTheOthers) {
+  opinions["r"] = {{membership::to_hex("x"), "a queue has no leader"}};
+  EXPECT_EQ(removed_in_a_minute(), Names{"y"});
+}
+
+TEST_F(VanishedMemberTest, ANodeThatAnotherMemberHearsStays) {
+  heard_by_others = {"x", "y"};
+  EXPECT_EQ(removed_in_a_minute(), Names{});
+}
+
+TEST_F(VanishedMemberTest, TheNextRemovalWaitsUntilTheGroupHasFollowed) {
+  EXPECT_EQ(removed_in_a_minute(), Names{"x"});
+  view.peers.erase(view.peers.begin() + 3);
+  view.is_changing = true;
+  end_removal();
+  EXPECT_EQ(removed_in_a_minute(), Names{});
+  view.is_changing = false;
+  EXPECT_EQ(removed_in_a_minute(), Names{"y"});
 }
 
 }  // namespace

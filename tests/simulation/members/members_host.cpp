@@ -58,6 +58,8 @@ class Members::Host::Shell final : public PartialNode {
   lifecycle::Member* member() const override { return host_.table ? PartialNode::member() : nullptr; }
   bool serves() const override { return host_.running; }
   void set_peers(const std::vector<metadata::MemberDef>& members) override { host_.set_peers(members); }
+  void list_members(membership::PeerSource::Found) override { absent(__func__); }
+  void record_event(std::string) override { absent(__func__); }
   replica::ReplicaNode& replica() const override { return *host_.replica; }
   const membership::MemberTable& table() const override { return *host_.table; }
 

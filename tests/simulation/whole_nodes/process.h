@@ -74,6 +74,10 @@ class Process final : public lifecycle::Host, private membership::OperationsEnv 
   bool app_stops() const override { return !stop_waiters_.empty(); }
   void outrun(std::uint64_t known) override;
   void form(membership::Done done) override;
+  void list_members(membership::PeerSource::Found found) override {
+    loop_.defer([this, found] { found(machine_.site.list_members(machine_)); });
+  }
+  void record_event(std::string line) override { say("event: " + line); }
   std::vector<metadata::Command> introduction() const override;
   void set_peers(const std::vector<metadata::MemberDef>& members) override;
   std::uint64_t ended_process(raft::NodeId peer) const override;

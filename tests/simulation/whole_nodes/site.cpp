@@ -1,5 +1,6 @@
 #include "tests/simulation/whole_nodes/site.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "tests/simulation/whole_nodes/process.h"
@@ -158,7 +159,8 @@ void Site::call(Machine& from, const std::string& to, std::string method, boost:
     if (*pending) std::exchange(*pending, nullptr)(result);
   };
   loop.after(deadline, [finish] { finish(make_error(Errc::timeout, "no answer in time")); });
-  const Machine& target = *machines([&to](const Machine& each) { return each.name == to; }).at(0);
+  const Machine& target =
+      **std::ranges::find(machines_, to, [](const auto& each) { return each->name; });
   const Answer reply = [this, &from, &target, &loop, life = loop.life(),
                         finish](const Result<boost::json::value>& result) {
     if (!life.expired() && target.has_power && !is_cut(from, target))

@@ -110,6 +110,9 @@ class Site {
   ClientConnections* connections{nullptr};              ///< null unless a world has set it
   Inspector* inspector{nullptr};                        ///< the same
   std::function<std::unique_ptr<AppService>(App&)> make_service;  ///< may be empty
+  /// The answer of peer discovery to a member. It must be set if the members look for vanished
+  /// ones.
+  std::function<Result<std::vector<std::string>>(const Machine& asking)> list_members;
 
  private:
   Lanes::Events lane_events();
