@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -23,14 +24,22 @@ Survival queue_survival(const MemberTable& table, const Standings& standings,
                   Ability::secure_queues, failed);
 }
 
-/// Calls `visit` with each membership of the queues that this node leads, and with their number.
+/// Calls `visit` with each membership of the queues that this node leads, with their number, and
+/// with the standings of their copies.
 template <class Visit>
 void each_led_membership(const MemberTable& table, const Visit& visit) {
   const raft::Core* core = table.replica().core(replica::kMetadataGroup);
-  const bool leads_metadata = core != nullptr && core->role() == raft::Role::leader;
+  std::map<raft::Config, std::size_t> apart;
+  if (core != nullptr && core->role() == raft::Role::leader) ++apart[core->config()];
+  for (const std::uint64_t uid : table.queues_with_failed_copies()) {
+    const raft::Core* queue = table.replica().core(uid);
+    if (queue == nullptr || queue->role() != raft::Role::leader) continue;
+    ++apart[queue->config()];
+    visit(queue->config(), 1, table.copy_standings(uid));
+  }
   for (const auto& [config, groups] : table.replica().shared().memberships()) {
-    const std::size_t others = leads_metadata && core->config() == config ? 1 : 0;
-    if (groups.led > others) visit(config, groups.led - others);
+    const std::size_t others = apart[config];
+    if (groups.led > others) visit(config, groups.led - others, table.standings());
   }
 }
 
@@ -51,6 +60,47 @@ const raft::Config* known_config(const MemberTable& table, const metadata::Queue
 /// A group of one has no other member to wait for.
 bool shares_votes(const MemberTable& table, const raft::Config& config) {
   return config.voters.size() > 1 && config.is_voter(table.self());
+}
+
+/// Whether the queue would have only failed copies in service without this member's sound one.
+bool has_last_sound_copy(const MemberTable& table, const metadata::QueueDef& queue,
+                         raft::NodeId node) {
+  const Standings copies = table.copy_standings(queue.uid);
+  const auto has_failed = [&](std::uint64_t id) { return copies.of(id).has(Reason::failed_copy); };
+  const auto serves = [&](std::uint64_t id) {
+    return !has_failed(id) && copies.can(id, Ability::vote_on_queues);
+  };
+  const auto takes_over = [&](std::uint64_t id) {
+    return id != node.value && serves(id) && copies.can(id, Ability::stay);
+  };
+  return queue.still_has_copy(node.value) && serves(node.value) &&
+         std::ranges::any_of(queue.replicas, has_failed) &&
+         std::ranges::none_of(queue.replicas, takes_over);
+}
+
+std::vector<const metadata::QueueDef*> last_sound_copies(const MemberTable& table,
+                                                         raft::NodeId node) {
+  std::vector<const metadata::QueueDef*> queues;
+  for (const std::uint64_t uid : table.queues_with_failed_copies())
+    if (const auto* def = table.catalogue().find_queue(uid);
+        def != nullptr && has_last_sound_copy(table, *def, node))
+      queues.push_back(def);
+  return queues;
+}
+
+std::string last_sound_text(const MemberTable& table, raft::NodeId node,
+                            const std::vector<const metadata::QueueDef*>& queues) {
+  if (queues.empty()) return "";
+  return fmt::format(
+      "{} queues have their last copy in service on node {}, among them '{}' in vhost '{}'; bring "
+      "their failed copies back first with 'rabbitmqctl retry_queue'",
+      queues.size(), table.name(node), queues.front()->name, queues.front()->vhost);
+}
+
+Result<void> keeps_sound_copies(const MemberTable& table, raft::NodeId node,
+                                const std::vector<const metadata::QueueDef*>& queues) {
+  if (queues.empty()) return {};
+  return make_error(Errc::unavailable, last_sound_text(table, node, queues));
 }
 
 struct CriticalQueues {
@@ -178,16 +228,16 @@ CanLose metadata_can_lose(const MemberTable& table, const Standings& standings) 
 
 QueueLosses led_queues(const MemberTable& table) {
   QueueLosses out;
-  each_led_membership(table, [&](const raft::Config& config, std::size_t queues) {
-    out.add(deciding_nodes(config, table.catalogue().members()), queues, table.standings());
+  each_led_membership(table, [&](const raft::Config& config, std::size_t queues, const Standings& copies) {
+    out.add(deciding_nodes(config, table.catalogue().members()), queues, copies);
   });
   return out;
 }
 
 std::size_t led_queues_surviving(const MemberTable& table, const std::vector<raft::NodeId>& nodes) {
   std::size_t sum = 0;
-  each_led_membership(table, [&](const raft::Config& config, std::size_t queues) {
-    if (queue_survival(table, table.standings(), config, nodes).survives()) sum += queues;
+  each_led_membership(table, [&](const raft::Config& config, std::size_t queues, const Standings& copies) {
+    if (queue_survival(table, copies, config, nodes).survives()) sum += queues;
   });
   return sum;
 }
@@ -213,11 +263,18 @@ std::vector<std::string> uncounted_members(const MemberTable& table, const Stand
   return clauses;
 }
 
+std::string last_sound_copy_text(const MemberTable& table) {
+  return last_sound_text(table, table.self(), last_sound_copies(table, table.self()));
+}
+
 std::string quorum_critical_text(const MemberTable& table) {
+  if (std::string text = last_sound_copy_text(table); !text.empty()) return text;
   return critical_text(table, table.standings());
 }
 
 QuorumVerdict quorum_critical_verdict(const MemberTable& table) {
+  if (auto queues = last_sound_copies(table, table.self()); !queues.empty())
+    return {last_sound_text(table, table.self(), queues), std::move(queues)};
   const Standings& standings = table.standings();
   auto [replicated, only_copies] = critical_queues(table, standings);
   QuorumVerdict verdict{critical_metadata_text(table, standings), std::move(replicated)};
@@ -257,6 +314,8 @@ Result<void> majority_runs(const MemberTable& table, const std::string& way_out)
 Result<void> may_lose_copy(const MemberTable& table, const metadata::QueueDef& queue,
                            std::uint64_t member) {
   if (!queue.still_has_copy(member)) return {};
+  if (has_last_sound_copy(table, queue, raft::NodeId(member)))
+    return keeps_sound_copies(table, raft::NodeId(member), {&queue});
   const raft::Config* config = known_config(table, queue);
   return check_removal(table, config != nullptr ? *config : all_voting(queue.replicas),
                        Ability::vote_on_queues, raft::NodeId(member),
@@ -267,6 +326,7 @@ Result<void> may_go(const MemberTable& table, std::uint64_t member) {
   if (member == 0) return {};
   Result<void> may = check_removal(table, table.metadata_config(), Ability::vote_on_metadata,
                                    raft::NodeId(member), "the cluster's metadata");
+  if (may) may = keeps_sound_copies(table, raft::NodeId(member), last_sound_copies(table, raft::NodeId(member)));
   // Queues with the same members have the same verdict.
   std::set<raft::Config> configs;
   std::set<std::vector<std::uint64_t>> placements;
@@ -300,7 +360,7 @@ Result<void> queues_go_on(const MemberTable& table) {
                     "date. Start this node and theirs, and try again later; or delete the queue",
                     table.name(self), def->name, def->vhost));
   }
-  return {};
+  return keeps_sound_copies(table, self, last_sound_copies(table, self));
 }
 
 }  // namespace warren::membership

@@ -43,6 +43,10 @@ struct QuorumVerdict {
 /// queue or a stream, which quorum_critical_text() leaves out because no wait would help.
 QuorumVerdict quorum_critical_verdict(const MemberTable& table);
 
+/// Explains why a queue would go out of service without this node, because its other copies have
+/// failed; empty if none would. Handing votes over does not help such a queue.
+std::string last_sound_copy_text(const MemberTable& table);
+
 /// Checks that enough disc nodes can vote to agree on a change. Errors: unavailable; the text ends
 /// with `way_out`.
 Result<void> majority_runs(const MemberTable& table, const std::string& way_out);

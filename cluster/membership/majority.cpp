@@ -10,8 +10,18 @@ Survival survival(const raft::Config& group, const Standings& standings, Ability
                   const std::vector<raft::NodeId>& without) {
   const auto count = [&](const std::vector<raft::NodeId>& voters) {
     Survival half{voters.size(), 0, raft::majority_of(voters.size())};
-    for (const raft::NodeId voter : voters)
-      if (std::ranges::count(without, voter) == 0 && standings.can(voter, ability)) ++half.able;
+    std::size_t failed = 0, witnesses = 0;
+    for (const raft::NodeId voter : voters) {
+      const Standing standing = standings.of(voter);
+      if (std::ranges::count(without, voter) != 0 || !standing.can(ability)) continue;
+      ++half.able;
+      if (standing.has(Reason::failed_copy))
+        ++failed;
+      else if (standing.has(Reason::witness))
+        ++witnesses;
+    }
+    const std::size_t sound = half.able - failed - witnesses;
+    if (failed != 0) half.able = std::min(half.able, half.needed - 1 + sound);
     return half;
   };
   const Survival incoming = count(group.voters);

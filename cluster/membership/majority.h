@@ -23,6 +23,7 @@ struct Survival {
 
 /// Says whether a group keeps a majority if the members in `without` fail. A voter counts if it has
 /// `ability`. Verdicts for an operator use Ability::secure_metadata or Ability::secure_queues.
+/// Failed copies count only beside a sound one, because a majority of them serves no client.
 Survival survival(const raft::Config& group, const Standings& standings, Ability ability,
                   const std::vector<raft::NodeId>& without = {});
 

@@ -80,6 +80,29 @@ MemberTable::MemberTable(Links links)
                            [this](raft::NodeId one) { return observe(one); });
       }) {}
 
+Standings MemberTable::copy_standings(std::uint64_t queue) const {
+  if (!links_.failed_copies || queue == 0) return standings_;
+  std::vector<FailedCopy> failed = links_.failed_copies(queue);
+  if (failed.empty()) return standings_;
+  return Standings([this, failed = std::move(failed)](raft::NodeId node) {
+    return standings_.of(node).set(Reason::failed_copy,
+                                   std::ranges::count(failed, node, &FailedCopy::node) != 0);
+  });
+}
+
+std::vector<std::uint64_t> MemberTable::queues_with_failed_copies() const {
+  std::vector<std::uint64_t> queues;
+  if (!links_.failed_copies) return queues;
+  for (const FailedCopy& copy : links_.failed_copies(0))
+    if (queues.empty() || queues.back() != copy.queue) queues.push_back(copy.queue);
+  return queues;
+}
+
+bool MemberTable::is_down_for(raft::NodeId node, Millis length) const {
+  return standings_.of(node).has(Reason::down) &&
+         replica().peers().silent_for(node, length, links_.clock.steady_ms());
+}
+
 Standing MemberTable::facts_of(raft::NodeId node) const {
   return observed_standing(replica(), self(), node,
                            links_.reported ? links_.reported(node) : Standing());

@@ -2,6 +2,7 @@
 // Fills the standings of one node from its failure detector, its rollback guard, its health monitor
 // and its catalogue. Pure. Owner: the metadata group.
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -23,6 +24,13 @@ namespace warren::membership {
 Standing observed_standing(const replica::ReplicaNode& replica, raft::NodeId self,
                            raft::NodeId node, Standing standing = {});
 
+struct FailedCopy {
+  std::uint64_t queue{0};
+  raft::NodeId node;
+};
+/// Lists the copies of a queue that are out of service, or those of all queues for 0, by queue.
+using FailedCopies = std::function<std::vector<FailedCopy>(std::uint64_t queue)>;
+
 class MemberTable {
  public:
   struct Links {
@@ -34,6 +42,7 @@ class MemberTable {
     /// be empty.
     Standings::Source reported;
     Millis replace_after_ms{0};  ///< for Reason::long_absent; 0 means never
+    FailedCopies failed_copies{};  ///< may be empty
   };
 
   explicit MemberTable(Links links);
@@ -41,6 +50,12 @@ class MemberTable {
   MemberTable& operator=(const MemberTable&) = delete;
 
   const Standings& standings() const { return standings_; }
+  /// The standings of the members as holders of one queue's copies. Every decision on whether a
+  /// copy counts reads these, usually through survival().
+  Standings copy_standings(std::uint64_t queue) const;
+  /// The queues for which copy_standings() differs from standings(), in ascending order.
+  std::vector<std::uint64_t> queues_with_failed_copies() const;
+  bool is_down_for(raft::NodeId node, Millis length) const;
   raft::NodeId self() const { return links_.self; }
   const metadata::Catalogue& catalogue() const { return links_.catalogue(); }
   const replica::ReplicaNode& replica() const { return links_.replica; }

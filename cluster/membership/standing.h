@@ -32,6 +32,7 @@ enum class Reason : std::uint8_t {
   slow,           ///< its disc, its processor or one of its links is far behind its peers'
   cut,            ///< it does not reach a member that others reach
   alarm,          ///< it has a resource alarm whose scope is the node
+  failed_copy,    ///< only in MemberTable::copy_standings(); the copy votes, but cannot serve
   out_of_sync,    ///< see cluster/metadata/witness.h
   spare_witness,  ///< a witness whose vote could only stop the last data node
   witness,

@@ -104,7 +104,9 @@ placement::QueueFacts BalancingAgent::describe(const metadata::QueueDef& def,
         bytes && links_.group.standings().can(node, membership::Ability::run))
       facts.filling.push_back({node, *bytes});
   }
-  facts.is_settled = !members.is_changing(def.uid) && facts.filling.empty() &&
+  const membership::Standings copies = links_.group.table().copy_standings(def.uid);
+  const auto has_failed = [&](std::uint64_t node) { return copies.of(node).has(membership::Reason::failed_copy); };
+  facts.is_settled = !members.is_changing(def.uid) && facts.filling.empty() && std::ranges::none_of(def.replicas, has_failed) &&
                      def.leaving.empty() && !is_held_by_backlog(members, def.uid);
   links_.placement.describe_rules(def, facts);
   return facts;
@@ -134,7 +136,7 @@ std::optional<std::uint64_t> BalancingAgent::bytes_lacking(const metadata::Queue
 
 bool BalancingAgent::begin(const metadata::QueueDef& def, const placement::Move& move) const {
   using membership::Ability;
-  const membership::Standings& standings = links_.group.standings();
+  const membership::Standings standings = links_.group.table().copy_standings(def.uid);
   queue_logs::GroupMembers& members = links_.queues.members();
   if (move.kind == placement::Move::Kind::leader)
     return move.to == links_.group.self().value ||

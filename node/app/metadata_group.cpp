@@ -120,7 +120,7 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
   body_links_->set_copies(std::make_unique<references::ReplicaCopies>(*replica_));
   table_ = std::make_unique<membership::MemberTable>(membership::MemberTable::Links{
       options_.self, loop, *replica_, [this]() -> const metadata::Catalogue& { return links_.owner.catalogue(); },
-      options_.reported, options_.replace_after_ms});
+      options_.reported, options_.replace_after_ms, options_.failed_copies});
   repair_ = std::make_unique<DataRepair>(*replica_, links_.store, links_.owner, loop, links_.log);
   guard_ = std::make_unique<replica::RollbackGuard>(
       *replica_, replica::RollbackGuard::Links{[this] {

@@ -40,6 +40,7 @@ struct GroupOptions {
   std::function<Millis()> processor_ms;                   ///< as in replica::HealthOptions
   membership::Standings::Source reported;  ///< as in membership::MemberTable::Links
   Millis replace_after_ms{0};              ///< the same
+  membership::FailedCopies failed_copies;  ///< the same
   std::function<std::string(raft::NodeId)> name_of;  ///< members' names, for texts; "" = unknown
   Millis timeout_ms{defaults::kMetadataTimeoutMs};
   config::ClusterSettings cluster_settings;

@@ -163,9 +163,11 @@ queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) co
   const auto& copies = catalogue.queue_shares().copies();
   // The unplanned copies of all queues together take at most this part of a node's room.
   const std::uint64_t parts = 32 * std::max<std::uint64_t>(catalogue.queue_shares().durable(), 1);
+  const membership::MemberTable& table = links_.group.table();
+  const membership::Standings standings = table.copy_standings(def.uid);
   for (const auto& [id, member] : catalogue.members()) {
     if (!member.holds_copies()) continue;
-    const membership::Standing standing = links_.group.standings().of(id);
+    const membership::Standing standing = standings.of(id);
     const balancing::NodeAdvice advice = advice_on(id);
     const bool is_emptied = advice_.emptied.contains(id);
     const auto found = copies.find(id);

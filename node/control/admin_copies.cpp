@@ -257,10 +257,12 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
       call.app->balancing().note_move_by_hand(def.uid);
     return call.sink->done(answer);
   }
-  const membership::Standing heir = call.app->group()->standings().of(to->id);
+  const membership::Standing heir = call.app->group()->table().copy_standings(def.uid).of(to->id);
   if (!heir.can(membership::Ability::run) || !heir.can(membership::Ability::stay))
     return call.sink->fail(Errc::unavailable,
                            fmt::format("node {} is down or in maintenance", node));
+  if (heir.has(membership::Reason::failed_copy))
+    return call.sink->fail(Errc::unavailable, fmt::format("the copy on node {} is out of service", node));
   if (heir.has(membership::Reason::slow))
     return call.sink->fail(Errc::unavailable,
                            fmt::format("node {} is demoted for being slow, and would give the lead "

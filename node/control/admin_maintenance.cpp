@@ -9,6 +9,7 @@
 
 #include "base/plumbing/json_reader.h"
 #include "cluster/lifecycle/lifecycle.h"
+#include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/stop_deadlock.h"
 #include "cluster/membership/votes.h"
 #include "node/app/app.h"
@@ -67,6 +68,8 @@ void drain(AdminCall& call) {
   const std::int64_t spread = call.number("spread", call.node.settings().cluster.drain_spread_s);
   if (spread < 0 || spread > 3600)
     return call.sink->fail(Errc::invalid_argument, "--spread must be between 0 and 3600 seconds");
+  if (auto why = membership::last_sound_copy_text(call.app->group()->table()); !why.empty())
+    return call.sink->fail(Errc::unavailable, std::move(why));
   call.node.cluster().lifecycle().vote_hand_over().about_to_rest(
       [call, spread, since = call.node.loop().steady_ms()](const Result<void>& put) {
         if (!put) return call.sink->fail(put.error());
@@ -102,6 +105,9 @@ std::string moot(const Node& node, const App& app) {
 void ask_critical(const AdminCall& call, Need need, LagAnswer done) {
   const bool draining = call.app->maintenance().draining();
   if (call.broker().catalogue().members().size() < 2) return done("");
+  if (draining || need == Need::other_copy)
+    if (auto why = membership::last_sound_copy_text(call.app->group()->table()); !why.empty())
+      return done(std::move(why));
   if (draining || need == Need::other_copy || need == Need::rebuilt)
     return ask_lag(call, {.need = need, .only_running = draining}, std::move(done));
   if (need == Need::majority) return ask_quorum_health(call, std::move(done));

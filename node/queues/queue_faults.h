@@ -72,6 +72,9 @@ class QueueFaults {
   std::uint64_t count() const { return count_; }
   /// The faults of all nodes that this one is in touch with, including its own.
   std::vector<std::pair<pipe::MemberId, FaultNotice>> of(metadata::QueueUid uid) const;
+  /// The notices of all nodes, including this one, by queue and member.
+  using Notices = std::map<std::pair<metadata::QueueUid, pipe::MemberId>, FaultNotice>;
+  const Notices& announced() const { return announced_; }
   /// The member on which the whole queue is out of service; nothing if a copy may serve it.
   std::optional<pipe::MemberId> halted_at(metadata::QueueUid uid) const;
   bool is_out_of_service(metadata::QueueUid uid) const { return halted_at(uid).has_value(); }
@@ -98,7 +101,7 @@ class QueueFaults {
 
   const Links links_;
   std::map<metadata::QueueUid, Own> own_;
-  std::map<std::pair<metadata::QueueUid, pipe::MemberId>, FaultNotice> announced_;
+  Notices announced_;
   std::uint64_t count_{0};
   bool is_reviewing_all_{false};
 };

@@ -90,6 +90,14 @@ void NodeCore::assemble_group(const config::MemorySizes& sizes) {
   options.reported = [this](raft::NodeId node) { return maintenance_->reported_standing(node); };
   if (settings.queues.replica_replace_after_ms != config::kInfinity)
     options.replace_after_ms = settings.queues.replica_replace_after_ms;
+  options.failed_copies = [this](metadata::QueueUid uid) {
+    const auto& notices = broker().queues().faults().announced();
+    std::vector<membership::FailedCopy> failed;
+    for (auto at = notices.lower_bound({uid, 0});
+         at != notices.end() && (uid == 0 || at->first.first == uid); ++at)
+      failed.push_back({at->first.first, raft::NodeId(at->first.second)});
+    return failed;
+  };
   options.name_of = [this](raft::NodeId id) { return env_.member_name(id.value); };
   options.timeout_ms = settings.cluster.metadata_timeout_ms;
   options.cluster_settings = settings.cluster;
