@@ -50,6 +50,8 @@ class Member {
   virtual bool hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) = 0;
   /// The number of queues in which the other nodes still need this resting node's vote.
   virtual std::size_t queue_votes_to_give() const = 0;
+  /// The number of queues for which this stopping node waits until another node has a copy.
+  virtual std::size_t copies_to_fill() const = 0;
   /// Whether queues are logging transient messages, for which the votes of their new copies wait.
   virtual bool is_logging_backlogs() const = 0;
   /// The queue's leader as far as this node knows, also if it has no copy.

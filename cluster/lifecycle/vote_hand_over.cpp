@@ -17,6 +17,7 @@ namespace {
 
 constexpr Millis kHandOver = 5'000;  // the longest that a stop waits for the others
 constexpr Millis kHandOverLook = 20;
+constexpr Millis kFillReport = 2'000;
 constexpr Millis kDeadLetters = 1'000;
 constexpr Millis kHear = 1'000;  // the longest wait for the others' first answers
 
@@ -151,8 +152,14 @@ void VoteHandOver::await_next_leaders(Millis until, std::function<void()> done) 
              [this, until, done = std::move(done)] { await_next_leaders(until, done); });
 }
 
+/// A queue gets another copy only through a change of the metadata.
+std::size_t VoteHandOver::copies_to_fill() const {
+  const Member* app = host_.member();
+  return app == nullptr || app->without_majority_ms() > kHear ? 0 : app->copies_to_fill();
+}
+
 void VoteHandOver::hand_votes_over(Millis last, std::function<void()> done) {
-  if (votes_to_give() == 0) return done();
+  if (votes_to_give() == 0 && copies_to_fill() == 0) return done();
   about_to_rest([this, last, done = std::move(done)](const Result<void>& put) {
     if (!put) env_.warn("this node keeps its vote: " + put.error().text);
     tell_members_(kHandOver, [] {});
@@ -201,18 +208,31 @@ void VoteHandOver::tick() {
 
 void VoteHandOver::await_handed_over(Millis until, Millis last, std::function<void()> done) {
   const std::size_t left = votes_to_give();
-  if (left == 0) {
+  const std::size_t unfilled = copies_to_fill();
+  if (left == 0 && unfilled == 0) {
     env_.say("the other nodes have taken over the votes of this node");
     return done();
   }
   const Member* app = host_.member();
   // The stop would lose the messages that are not logged yet.
   if (app->is_logging_backlogs()) until = std::max(until, last);
+  if (unfilled != 0) {
+    until = std::max(until, std::min(host_.now() + kHandOver, last));
+    if (host_.now() >= until) {
+      env_.warn(
+          fmt::format("stops before other nodes have complete copies of {} queues", unfilled));
+    } else if (host_.now() >= report_at_) {
+      report_at_ = host_.now() + kFillReport;
+      env_.say(fmt::format("the stop waits up to {} s until other nodes have copies of {} queues",
+                           (last - host_.now()) / 1000, unfilled));
+    }
+  }
   if (host_.now() >= until) {
-    env_.warn(
-        fmt::format("stops with {} votes that the other nodes did not take over in time: they may "
-                    "have no majority until this node is back",
-                    left));
+    if (left != 0)
+      env_.warn(fmt::format(
+          "stops with {} votes that the other nodes did not take over in time: they may "
+          "have no majority until this node is back",
+          left));
     return done();
   }
   // The news is repeated, because an answer from before this node began resting may have reached a

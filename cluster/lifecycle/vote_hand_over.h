@@ -26,7 +26,8 @@ class VoteHandOver {
   /// Only an app that has finished its start can hand anything over.
   void set_app_started(bool started) { app_started_ = started; }
   /// Begins the hand-over before a stop. `done` runs when the others have the votes, at once when
-  /// no other node stays, and after a few seconds in any case.
+  /// no other node stays, and after a few seconds otherwise. Only filling other nodes with the last
+  /// or deciding copies of queues may take most of the stop's time.
   void start(std::function<void()> done);
   /// Notes in the state file that the others may go on without this node's vote. Errors: io.
   void about_to_rest(Completion done);
@@ -45,6 +46,7 @@ class VoteHandOver {
  private:
   void await_dead_letters(Millis until, std::function<void()> done);
   void await_next_leaders(Millis until, std::function<void()> done);
+  std::size_t copies_to_fill() const;
   void hand_votes_over(Millis last, std::function<void()> done);
   void await_handed_over(Millis until, Millis last, std::function<void()> done);
 
@@ -53,6 +55,7 @@ class VoteHandOver {
   TellMembers tell_members_;
   bool app_started_{false};
   bool checks_vote_{false};
+  Millis report_at_{0};  ///< of the next line about the copies that a stop waits for
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

@@ -228,17 +228,19 @@ CanLose metadata_can_lose(const MemberTable& table, const Standings& standings) 
 
 QueueLosses led_queues(const MemberTable& table) {
   QueueLosses out;
-  each_led_membership(table, [&](const raft::Config& config, std::size_t queues, const Standings& copies) {
-    out.add(deciding_nodes(config, table.catalogue().members()), queues, copies);
-  });
+  each_led_membership(
+      table, [&](const raft::Config& config, std::size_t queues, const Standings& copies) {
+        out.add(deciding_nodes(config, table.catalogue().members()), queues, copies);
+      });
   return out;
 }
 
 std::size_t led_queues_surviving(const MemberTable& table, const std::vector<raft::NodeId>& nodes) {
   std::size_t sum = 0;
-  each_led_membership(table, [&](const raft::Config& config, std::size_t queues, const Standings& copies) {
-    if (queue_survival(table, copies, config, nodes).survives()) sum += queues;
-  });
+  each_led_membership(table,
+                      [&](const raft::Config& config, std::size_t queues, const Standings& copies) {
+                        if (queue_survival(table, copies, config, nodes).survives()) sum += queues;
+                      });
   return sum;
 }
 
@@ -326,7 +328,9 @@ Result<void> may_go(const MemberTable& table, std::uint64_t member) {
   if (member == 0) return {};
   Result<void> may = check_removal(table, table.metadata_config(), Ability::vote_on_metadata,
                                    raft::NodeId(member), "the cluster's metadata");
-  if (may) may = keeps_sound_copies(table, raft::NodeId(member), last_sound_copies(table, raft::NodeId(member)));
+  if (may)
+    may = keeps_sound_copies(table, raft::NodeId(member),
+                             last_sound_copies(table, raft::NodeId(member)));
   // Queues with the same members have the same verdict.
   std::set<raft::Config> configs;
   std::set<std::vector<std::uint64_t>> placements;

@@ -41,7 +41,7 @@ class MemberTable {
     /// Gives the reasons that come from connections, briefs, alarms and maintenance mode. It may
     /// be empty.
     Standings::Source reported;
-    Millis replace_after_ms{0};  ///< for Reason::long_absent; 0 means never
+    Millis replace_after_ms{0};    ///< for Reason::long_absent; 0 means never
     FailedCopies failed_copies{};  ///< may be empty
   };
 

@@ -1,6 +1,7 @@
 #include "cluster/placement/copy_places.h"
 
 #include <algorithm>
+#include <functional>
 #include <tuple>
 #include <utility>
 
@@ -170,6 +171,30 @@ std::optional<CopyChange> zone_change(const metadata::QueueDef& def, const CopyP
         next && next->spreads && (next->place.named || !old.named))
       return CopyChange{next->place.node, old.node};
   return std::nullopt;
+}
+
+std::optional<CopyChange> change_before_stop(const metadata::QueueDef& def, CopyPlan plan,
+                                             std::uint64_t leader, std::uint64_t bytes) {
+  std::size_t staying = 0, stopping = 0;
+  std::vector<CopyPlace> leaving;
+  for (CopyPlace& place : plan.places) {
+    // The planner cannot be awaited, so half of the room is left for the other leaders.
+    place.has_room = place.has_room && !place.away && !place.is_short && bytes <= place.room / 2;
+    if (!def.has_copy(place.node)) continue;
+    staying += place.away ? 0 : 1;
+    stopping += place.stops ? 1 : 0;
+    if (place.may_stay_away) leaving.push_back(place);
+  }
+  if (stopping == 0 || raft::is_majority(staying, def.replicas.size())) return std::nullopt;
+  if (def.replicas.size() < plan.copies) return next_change(def, plan, leader);
+  // One of two replicas may restart while the other serves.
+  if (staying != 0 && stopping == 1) std::erase_if(leaving, std::mem_fn(&CopyPlace::stops));
+  if (leaving.empty()) return std::nullopt;
+  const CopyPlace old = std::ranges::min(leaving, {}, [leader](const CopyPlace& place) {
+    return std::tuple(place.stops, place.node == leader, !place.lost, place.node);
+  });
+  const auto next = replacement_for(old, def, plan);
+  return next ? std::optional(CopyChange{next->place.node, old.node}) : std::nullopt;
 }
 
 bool cannot_wait(const metadata::QueueDef& def, const CopyPlan& plan) {

@@ -26,6 +26,9 @@ struct CopyPlace {
   double disc_use{0};    ///< the share of its capacity that would be in use; 0 for a small queue
   /// The largest replica that a queue's leader may add here without waiting for the planner.
   std::uint64_t unplanned_bytes{UINT64_MAX};
+  std::uint64_t room{UINT64_MAX};  ///< free bytes
+  bool stops{false};               ///< the node has announced its stop, and still runs
+  bool may_stay_away{false};       ///< it is down or stops, and no prompt return is expected
 };
 
 struct CopyPlan {
@@ -64,6 +67,12 @@ std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyP
 /// moves while one is on an absent node. Requires: next_change() returns nothing.
 std::optional<CopyChange> zone_change(const metadata::QueueDef& def, const CopyPlan& plan,
                                       std::uint64_t leader);
+
+/// If the stop of a node would leave at most half of the replicas in service, returns a change that
+/// gives the queue one on another node. It replaces only a replica whose node may stay away, so an
+/// ordinary restart moves nothing. `bytes` is the size of a replica.
+std::optional<CopyChange> change_before_stop(const metadata::QueueDef& def, CopyPlan plan,
+                                             std::uint64_t leader, std::uint64_t bytes);
 
 /// Whether the next step is too urgent to wait until every replica is a voter. That is so if a
 /// replica is on a lost node, or if one is on an absent node while a responding node could take a

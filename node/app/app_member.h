@@ -54,6 +54,7 @@ class AppMember final : public lifecycle::Member {
     return links_.queues.hand_leaders_over(may_lead);
   }
   std::size_t queue_votes_to_give() const override { return links_.queues.votes_to_give(); }
+  std::size_t copies_to_fill() const override { return links_.queues.members().copies_to_fill(); }
   bool is_logging_backlogs() const override {
     return links_.queues.members().backlogs().is_logging();
   }

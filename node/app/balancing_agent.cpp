@@ -105,9 +105,12 @@ placement::QueueFacts BalancingAgent::describe(const metadata::QueueDef& def,
       facts.filling.push_back({node, *bytes});
   }
   const membership::Standings copies = links_.group.table().copy_standings(def.uid);
-  const auto has_failed = [&](std::uint64_t node) { return copies.of(node).has(membership::Reason::failed_copy); };
-  facts.is_settled = !members.is_changing(def.uid) && facts.filling.empty() && std::ranges::none_of(def.replicas, has_failed) &&
-                     def.leaving.empty() && !is_held_by_backlog(members, def.uid);
+  const auto has_failed = [&](std::uint64_t node) {
+    return copies.of(node).has(membership::Reason::failed_copy);
+  };
+  facts.is_settled = !members.is_changing(def.uid) && facts.filling.empty() &&
+                     std::ranges::none_of(def.replicas, has_failed) && def.leaving.empty() &&
+                     !is_held_by_backlog(members, def.uid);
   links_.placement.describe_rules(def, facts);
   return facts;
 }

@@ -42,6 +42,14 @@ bool asks_for_two(const metadata::QueueDef& def, const broker::AppliedPolicies& 
   return is_bound_to_three || policies_ask_for_two(policies);
 }
 
+/// Whether the settings suggest that a stopped host gives way to one with another name.
+bool are_hosts_replaced(const config::Settings& settings) {
+  const config::ReconciliationSettings& wanted = settings.queues.reconciliation;
+  const config::ClusterSettings& cluster = settings.cluster;
+  return (wanted.enabled && wanted.auto_remove) || !cluster.cleanup_only_warns ||
+         (cluster.discovery != "classic_config" && !cluster.in_kubernetes);
+}
+
 /// A disc with less than half the room of the largest gets new queues in proportion to its room.
 void spare_small_discs(queue_logs::CopyPlan& plan,
                        const std::map<std::uint64_t, balancing::NodeAdvice>& nodes) {
@@ -134,7 +142,18 @@ std::uint32_t QueuePlacement::planned_copies(const metadata::QueueDef& def,
   const auto own = broker::effective_copies(def, {}).copies;
   const bool by_policy = said && !wishes.initial && (!own || own != wishes.copies);
   if (by_policy || (classic && said)) return wanted_copies(def);
-  return classic ? std::max(def.copies, wanted_copies(def)) : def.copies;
+  if (classic) return std::max(def.copies, wanted_copies(def));
+  const config::ReconciliationSettings& wanted = links_.settings.queues.reconciliation;
+  if (def.type != metadata::QueueType::quorum || !wanted.enabled || wanted.target_group_size == 0)
+    return def.copies;
+  // An initial size does not limit the growth, but a target of the queue or its policy does.
+  metadata::QueueDef bare;
+  bare.type = def.type;
+  for (const char* name : {"x-replicas", "x-quorum-target-group-size"})
+    if (const auto* value = def.arguments.find(name)) bare.arguments.set(name, *value);
+  const auto target = broker::effective_copies(bare, links_.broker.policies_for(def)).copies;
+  return std::max(def.copies,
+                  static_cast<std::uint32_t>(target.value_or(wanted.target_group_size)));
 }
 
 void QueuePlacement::describe_rules(const metadata::QueueDef& def,
@@ -171,6 +190,14 @@ queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) co
     const balancing::NodeAdvice advice = advice_on(id);
     const bool is_emptied = advice_.emptied.contains(id);
     const auto found = copies.find(id);
+    const bool is_down = standing.has(membership::Reason::down);
+    const bool stops = !is_down && standing.has(membership::Reason::stopping);
+    // Nodes that stop in quick succession are taken for a stop of the whole cluster.
+    const bool may_stay_away =
+        (is_down || stops) &&
+        (are_hosts_replaced(links_.settings) ||
+         table.is_down_for(raft::NodeId(id),
+                           links_.settings.queues.reconciliation.trigger_interval_ms));
     plan.places.push_back({.node = id,
                            .copies = found == copies.end() ? 0 : found->second,
                            .away = !standing.can(membership::Ability::take_copies),
@@ -181,7 +208,10 @@ queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) co
                                                    : metadata::tag_of(member, rules.placement_tag)),
                            .is_being_emptied = is_emptied,
                            .is_short = advice.is_short,
-                           .unplanned_bytes = advice_.nodes ? advice.room / parts : UINT64_MAX});
+                           .unplanned_bytes = advice_.nodes ? advice.room / parts : UINT64_MAX,
+                           .room = advice_.nodes ? advice.room : UINT64_MAX,
+                           .stops = stops,
+                           .may_stay_away = may_stay_away});
   }
   return plan;
 }

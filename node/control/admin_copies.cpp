@@ -262,7 +262,8 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
     return call.sink->fail(Errc::unavailable,
                            fmt::format("node {} is down or in maintenance", node));
   if (heir.has(membership::Reason::failed_copy))
-    return call.sink->fail(Errc::unavailable, fmt::format("the copy on node {} is out of service", node));
+    return call.sink->fail(Errc::unavailable,
+                           fmt::format("the copy on node {} is out of service", node));
   if (heir.has(membership::Reason::slow))
     return call.sink->fail(Errc::unavailable,
                            fmt::format("node {} is demoted for being slow, and would give the lead "

@@ -8,6 +8,7 @@
 #include "cluster/membership/duties.h"
 #include "cluster/membership/reconcile.h"
 #include "cluster/membership/votes.h"
+#include "cluster/raft/quorum.h"
 #include "cluster/replica/pacer.h"
 #include "node/queues/logs/copy_machine.h"
 
@@ -256,6 +257,10 @@ bool GroupMembers::is_settled(QueueUid uid) {
   if (left != def->leaving.end() && !core->config_pending())
     owner.apply_all({ChangeReplica{uid, *left, ChangeReplica::What::gone}},
                     [](const Result<void>&) {});
+  if (const auto rescue = change_for_stop(*def, links_.self)) {
+    if (take_budget(uid)) change(*def, *rescue);
+    return false;
+  }
   const auto& config = core->config();
   // The next voter has not caught up yet.
   if (rests && membership::has_to_give(config, core->config_pending(), links_.self, look))
@@ -269,6 +274,60 @@ bool GroupMembers::is_settled(QueueUid uid) {
   if (!awaits_plan(uid)) return true;
   if (!has_awaited_plan) ++plan_requests_;
   return complete;  // A replica that is being filled must get its vote even if no plan comes.
+}
+
+std::optional<CopyChange> GroupMembers::change_for_stop(const metadata::QueueDef& def,
+                                                        raft::NodeId leader) const {
+  const metadata::Members& members = links_.owner.catalogue().members();
+  // A witness would mark the new replica as out of sync with a node that cannot clear the mark.
+  if (def.replicas.size() == 1 && metadata::has_witness(members)) return std::nullopt;
+  const auto stops = [this](std::uint64_t id) {
+    return links_.standings.of(id).has(membership::Reason::stopping);
+  };
+  const auto is_free = [&](const auto& member) {
+    return !def.has_copy(member.first) && links_.standings.can(member.first, Ability::take_copies);
+  };
+  // These two checks spare most queues the cost of a plan.
+  if (std::ranges::none_of(def.replicas, stops) || std::ranges::none_of(members, is_free))
+    return std::nullopt;
+  return change_before_stop(def, links_.plan(def), leader.value,
+                            links_.bytes ? links_.bytes(def.uid) : 0);
+}
+
+std::size_t GroupMembers::copies_to_fill() const {
+  const metadata::Catalogue& catalogue = links_.owner.catalogue();
+  std::set<std::uint64_t> staying;
+  for (const auto& [id, member] : catalogue.members())
+    if (links_.standings.can(id, Ability::take_copies)) staying.insert(id);
+  if (staying.empty()) return 0;
+  std::optional<bool> may_stay_away;
+  std::size_t count = 0;
+  for (QueueUid uid = links_.next_copy(0); uid != 0; uid = links_.next_copy(uid)) {
+    const auto* def = catalogue.find_queue(uid);
+    const raft::Core* core = links_.replica.core(uid);
+    if (def == nullptr || core == nullptr) continue;
+    std::size_t ready = 0;
+    bool is_filling = false;
+    for (const std::uint64_t id : def->replicas) {
+      if (!staying.contains(id)) continue;
+      if (core->config().is_voter(raft::NodeId(id)))
+        ++ready;
+      else if (std::ranges::count(*def->joined, id) != 0)
+        is_filling = true;
+    }
+    if (raft::is_majority(ready, def->replicas.size())) continue;
+    if (!may_stay_away)
+      may_stay_away = std::ranges::any_of(links_.plan(*def).places, [this](const CopyPlace& place) {
+        return place.node == links_.self.value && place.may_stay_away;
+      });
+    if (def->replicas == std::vector{links_.self.value} && !*may_stay_away) continue;
+    // The second of two replicas needs no vote while the first one stays.
+    if (ready != 0 && has_one_vote(*def, catalogue)) continue;
+    if ((is_filling || change_for_stop(*def, core->leader())) &&
+        membership::survival(core->config(), links_.standings, Ability::vote_on_queues).survives())
+      ++count;
+  }
+  return count;
 }
 
 /// Returns whether the queue has the replicas that it should have. If not, requests that one be
@@ -316,6 +375,8 @@ void GroupMembers::change(const metadata::QueueDef& def, const CopyChange& chang
     commands.emplace_back(ChangeReplica{def.uid, change.remove, ChangeReplica::What::remove});
   if (change.add != 0)
     commands.emplace_back(ChangeReplica{def.uid, change.add, ChangeReplica::What::add});
+  // The catalogue refuses to remove the last replica.
+  if (def.replicas.size() == 1) std::ranges::reverse(commands);
   asked_->insert(def.uid);
   if (change.add != 0 && links_.expect_replica) links_.expect_replica(def.uid);
   links_.owner.apply_all(std::move(commands), [asked = asked_, uid = def.uid](const Result<void>&) {

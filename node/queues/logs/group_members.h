@@ -96,6 +96,10 @@ class GroupMembers {
   /// could then take over the vote.
   bool awaits_next_voter(metadata::QueueUid uid) const;
 
+  /// The number of queues that this stopping node would leave with too few replicas, and for which
+  /// another node is being filled or is about to be.
+  std::size_t copies_to_fill() const;
+
   /// The next change of the queue's replicas that this node will request as its leader, if any.
   std::optional<CopyChange> planned_change(const metadata::QueueDef& def) const {
     return next_change(def, links_.plan(def), links_.self.value);
@@ -151,6 +155,8 @@ class GroupMembers {
   void keep_leaving(const metadata::QueueDef& def, const raft::Config& now,
                     std::map<std::uint64_t, metadata::MemberDef>& members) const;
   void change(const metadata::QueueDef& def, const CopyChange& change);
+  std::optional<CopyChange> change_for_stop(const metadata::QueueDef& def,
+                                            raft::NodeId leader) const;
   bool has_its_copies(const metadata::QueueDef& def);
   bool continue_move(const metadata::QueueDef& def, const CopyPlan& plan);
   bool leave_to_planner(metadata::QueueUid uid, const CopyPlan& plan, const CopyChange& change);

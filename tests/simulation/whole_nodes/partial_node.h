@@ -76,6 +76,7 @@ class PartialNode : public lifecycle::Host,
   bool has_disc_alarm() const override { absent(__func__); }
   void members_changed() override { absent(__func__); }
   bool hand_leaders_over(const std::function<bool(raft::NodeId)>&) override { absent(__func__); }
+  std::size_t copies_to_fill() const override { absent(__func__); }
   std::size_t queue_votes_to_give() const override { absent(__func__); }
   bool is_logging_backlogs() const override { absent(__func__); }
   raft::NodeId leader_of(metadata::QueueUid) const override { absent(__func__); }
