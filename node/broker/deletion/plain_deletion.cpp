@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plumbing/probe.h"
 #include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/deletion/awaited_ends.h"
@@ -131,6 +132,7 @@ void delete_with_debts(Broker& broker, const std::shared_ptr<QueueEndpoint>& que
   const auto go_on = [&broker, queue, condition, done = std::move(done)](std::uint64_t owed) {
     // Another deletion may have come first.
     if (metadata::is_remainder(queue->def())) return done({QueueError::gone, {}, 0});
+    if (owed != 0) WARREN_PROBE("a deletion counts owed messages");
     if (condition.empty && owed != 0) return done({QueueError::not_empty, {}, owed});
     begin_deletion(broker, queue, condition,
                    [&broker, uid = queue->def().uid, owed, done](QueueDeletion end) {

@@ -6,6 +6,7 @@
 
 #include "base/bound.h"
 #include "base/memory/memory_account.h"
+#include "base/plumbing/probe.h"
 #include "base/turn/debts.h"
 #include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
@@ -178,6 +179,7 @@ bool QueueDebts::owes_letters(metadata::QueueUid uid, Cause cause) const {
 
 void QueueDebts::wait(metadata::QueueUid uid, Done done, Cause cause) {
   if (!owes_letters(uid, cause)) return done(broker_.queues().served(uid) != nullptr);
+  if (cause == Cause::routing) WARREN_PROBE("the removal of a route waits for dead letters");
   if (waits_.empty()) due_ = broker_.steady_ms();
   Wait& wait = *waits_.emplace_back(std::make_unique<Wait>(broker_, uid, cause, std::move(done)));
   count_awaited(wait, wait.messages());
@@ -280,6 +282,7 @@ metadata::DeleteQueue QueueDebts::deletion_of(const metadata::QueueDef& def,
 }
 
 void QueueDebts::on_remainder(const metadata::QueueDef& def) {
+  WARREN_PROBE("a queue leaves a remainder");
   announced_.erase(def.uid);
   if (!def.durable || !broker_.queues().served(def.uid)) return;
   broker_.log().info(LogArea::queue,

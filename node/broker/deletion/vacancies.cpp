@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/plumbing/probe.h"
 #include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/definitions/json_values.h"
@@ -146,6 +147,7 @@ std::shared_ptr<QueueEndpoint> Vacancies::find(metadata::QueueUid uid) {
   update();
   for (const auto& [parameter, vacancy] : vacancies_) {
     if (!is_open(vacancy) || vacancy.endpoint->def().uid != uid) continue;
+    WARREN_PROBE("a transfer finds a vacancy in the place of its target");
     const metadata::QueueDef* const successor = successor_of(vacancy);
     return successor != nullptr ? broker_.queues().endpoint(successor->uid) : vacancy.endpoint;
   }
@@ -175,7 +177,9 @@ std::vector<std::shared_ptr<QueueEndpoint>> Vacancies::targets_of(
         first != nullptr && uids.empty())
       if (const auto alternate = effective_alternate_exchange(*first, broker_.policies_for(*first)))
         route_from(*alternate);
-    if (!matches.empty()) targets.push_back(vacancy.endpoint);
+    if (matches.empty()) continue;
+    WARREN_PROBE("a message is routed to a vacancy");
+    targets.push_back(vacancy.endpoint);
   }
   return targets;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bound.h"
+#include "base/plumbing/probe.h"
 #include "node/broker/broker.h"
 #include "node/broker/memory/transaction_room.h"
 
@@ -19,6 +20,7 @@ std::shared_ptr<const void> ClientRooms::take_place_of_departed(std::uint64_t by
   static constexpr Bound<std::uint64_t> kDepartedMax{"sessions that outstay their peers", 512, 1};
   constexpr std::uint64_t kDepartedBytesMax = 8 << 20;
   if (departed_ >= kDepartedMax || departed_bytes_ + bytes > kDepartedBytesMax) return nullptr;
+  WARREN_PROBE("a session outstays its peer");
   ++departed_;
   departed_bytes_ += bytes;
   return {this, [this, bytes](const void*) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "base/plumbing/probe.h"
 #include "node/queues/queue/once/transfer_numbers.h"
 #include "node/queues/queue/unready/unready_messages.h"
 
@@ -233,6 +234,7 @@ void CommitOutbox::return_deliveries(Commit& commit) {
         return returns;
       });
   commit.has_returned = !returned.empty();
+  if (commit.has_returned) WARREN_PROBE("a moved message returns to its source");
   settle({.settlements = {{kCommitHolder, Settle::requeue, std::move(returned)}}}, false);
 }
 
