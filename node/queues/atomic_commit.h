@@ -64,7 +64,7 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   /// returns to its queue if the only target of its message is deleted, and the result is
   /// `unknown`. The commit of an operator is always a move.
   void declare_move() { is_move_ = true; }
-  /// For a commit without settlements, as PublishBatch::order_guard and traits.
+  /// As PublishBatch::order_guard and traits. Only a commit without settlements has a guard.
   void set_publisher(std::shared_ptr<OrderGuard> guard, PublisherTraits traits) {
     guard_ = std::move(guard);
     traits_ = traits;

@@ -142,11 +142,13 @@ bool MoveSteps::send(const std::shared_ptr<broker::Queue>& queue, broker::QueueE
   positions.reserve(taken_.size());
   for (const TakenMessage& message : taken_) positions.push_back(message.position);
   ++under_way_;
-  send_taken(shell_, queue, holder_, target, std::exchange(taken_, {}),
-             [this, self = shell_.keep_alive(), positions = std::move(positions),
-              is_atomic = moves_atomically(broker_, queue->def(), target.def())](Arrival arrival) {
-               on_arrival(positions, arrival, is_atomic);
-             });
+  send_taken(
+      shell_, queue, holder_, target, std::exchange(taken_, {}),
+      [this, self = shell_.keep_alive(), positions = std::move(positions),
+       is_atomic = moves_atomically(broker_, queue->def(), target.def())](Arrival arrival) {
+        on_arrival(positions, arrival, is_atomic);
+      },
+      !request_.allows_drops);
   return true;
 }
 

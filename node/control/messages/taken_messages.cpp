@@ -23,9 +23,12 @@ bool moves_atomically(broker::Broker& broker, const metadata::QueueDef& source,
 
 broker::PublishBatchRef send_taken(WorkShell& shell, const std::shared_ptr<broker::Queue>& source,
                                    broker::HolderId holder, broker::QueueEndpoint& target,
-                                   std::vector<TakenMessage> messages, ArrivalCheck::Done done) {
+                                   std::vector<TakenMessage> messages, ArrivalCheck::Done done,
+                                   bool forbids_drops) {
   broker::Broker& broker = *shell.running_broker();
   const metadata::QueueUid uid = target.def().uid;
+  const broker::PublisherTraits traits{.forbids_drops =
+                                           forbids_drops && has_lasting_transfers(broker)};
   for (const TakenMessage& message : messages) broker.flow().count_bytes(message.record->size());
   if (moves_atomically(broker, source->def(), target.def())) {
     const auto commit = broker::make_atomic_commit(broker);
@@ -34,6 +37,7 @@ broker::PublishBatchRef send_taken(WorkShell& shell, const std::shared_ptr<broke
       commit->add(std::move(message.record), {&uid, 1});
       removal.positions.push_back(message.position);
     }
+    commit->set_publisher(nullptr, traits);
     commit->settle(source, {std::move(removal)}, true);
     commit->start([&shell, done = std::move(done)](broker::CommitResult result) {
       // The queue that answers must not be called.
@@ -45,6 +49,7 @@ broker::PublishBatchRef send_taken(WorkShell& shell, const std::shared_ptr<broke
       new broker::PublishBatch(std::make_shared<ArrivalCheck>(shell, uid, std::move(done))));
   batch->block = std::move(messages.front().record);
   batch->count = 1;
+  batch->traits = traits;
   batch->traits.role = broker::PublisherTraits::Role::mover;
   const broker::RecordRef record{0, 0};
   batch->expect();

@@ -21,9 +21,10 @@ bool moves_atomically(broker::Broker& broker, const metadata::QueueDef& source,
 
 /// The caller settles the messages after `done`, which must keep `shell` alive. Returns the batch
 /// of a publish, and null for a commit. Requires: the app runs; `holder` holds the messages; there
-/// is only one unless moves_atomically().
+/// is only one unless moves_atomically(). `forbids_drops` is that of PublisherTraits.
 broker::PublishBatchRef send_taken(WorkShell& shell, const std::shared_ptr<broker::Queue>& source,
                                    broker::HolderId holder, broker::QueueEndpoint& target,
-                                   std::vector<TakenMessage> messages, ArrivalCheck::Done done);
+                                   std::vector<TakenMessage> messages, ArrivalCheck::Done done,
+                                   bool forbids_drops = false);
 
 }  // namespace warren::server

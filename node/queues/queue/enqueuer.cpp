@@ -60,7 +60,7 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
       is_limited && drops && !records.empty()
           ? MessageView(batch.block->data() + records.front().offset).restore_mark()
           : 0;
-  if (is_limited && (!drops || mark != 0)) {
+  if (is_limited && (!drops || mark != 0 || batch.traits.forbids_drops)) {
     const std::size_t offered = records.size();
     records = left = admit(batch, records, consumers, mark);
     if (deduplicates && records.size() != offered)
@@ -81,11 +81,15 @@ std::vector<RecordRef> Enqueuer::admit(PublishBatch& batch, std::span<const Reco
   using Limits = PublishTerms::Limits;
   const Limits limits = batch.terms ? batch.terms->limits : Limits::each;
   std::vector<RecordRef> admitted;
-  if (limits == Limits::each)
+  const auto bodies = [&] { return scan_records(*batch.block, records).bodies; };
+  const bool must_fit =
+      batch.traits.forbids_drops && state_.settings->overflow == Overflow::drop_head;
+  if (limits == Limits::each && !must_fit)
     admitted = mark != 0 ? departures_.admit_restored(batch, records, mark)
                          : departures_.admit(batch, records, consumers);
-  else if (limits == Limits::waived || records.empty() ||
-           departures_.has_room_for(scan_records(*batch.block, records).bodies, consumers))
+  else if (records.empty() ||
+           (must_fit ? !departures_.over_length(records.size(), bodies().bytes)
+                     : limits == Limits::waived || departures_.has_room_for(bodies(), consumers)))
     admitted.assign(records.begin(), records.end());
   else
     batch.reject(records, state_.queue.def().uid, RefusalReason::maxlen);

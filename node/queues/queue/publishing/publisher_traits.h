@@ -1,5 +1,5 @@
 #pragma once
-// The facts about a publisher that a queue needs for deduplication. ../once/README.md describes
+// The facts about a publisher that a queue needs to take its messages. ../once/README.md describes
 // their effects. Pure.
 
 #include <cstdint>
@@ -19,24 +19,29 @@ struct PublisherTraits {
 
   Role role{Role::unknown};
   bool is_stomp{false};
+  /// A full queue refuses the batch instead of dropping its oldest messages. The role is `unknown`
+  /// or `mover`. It needs the feature flag lasting_transfers.
+  bool forbids_drops{false};
 
   /// Returns the number in pipes and parcels. A leader of release 0.8.0 drops a repetition only if
   /// its number differs from that of the original, so the number includes the time of the publish.
   std::uint32_t encode(std::uint64_t wall_ms) const {
-    if (role == Role::unknown) return 0;
-    if (role == Role::mover) return kMover;
+    if (role == Role::unknown || role == Role::mover)
+      return (role == Role::mover ? kMover : 0U) | (forbids_drops ? kForbidsDrops : 0U);
     return static_cast<std::uint32_t>(wall_ms << kTimeShift) |
            static_cast<std::uint32_t>(role) << kRoleShift | (is_stomp ? kStomp : 0U);
   }
   /// Release 0.8.0 sends a random odd number for a channel.
   static PublisherTraits decode(std::uint64_t number) {
-    if (number == kMover) return {Role::mover};
+    if ((number & ~std::uint64_t{kMover | kForbidsDrops}) == 0)
+      return {(number & kMover) != 0 ? Role::mover : Role::unknown, false,
+              (number & kForbidsDrops) != 0};
     const std::uint64_t role = number % 2 != 0 ? 1 : number >> kRoleShift & kRoleMask;
     return {static_cast<Role>(role), (number & kStomp) != 0};
   }
 
  private:
-  static constexpr std::uint32_t kMover = 2, kStomp = 4;
+  static constexpr std::uint32_t kMover = 2, kForbidsDrops = 4, kStomp = 4;
   static constexpr std::uint32_t kRoleShift = 3, kRoleMask = 7, kTimeShift = 8;
 };
 

@@ -99,6 +99,16 @@ TEST(FingerprintLog, ACopyWithoutMemoryCountsItsOldestFingerprintsAsBlanks) {
   EXPECT_EQ(account.used(), 0U);
 }
 
+TEST(PublisherTraits, AMoveForbidsDropsOnAnyNode) {
+  for (const auto role : {PublisherTraits::Role::unknown, PublisherTraits::Role::mover})
+    for (const bool forbids_drops : {false, true}) {
+      const auto traits =
+          PublisherTraits::decode(PublisherTraits{role, false, forbids_drops}.encode(5));
+      EXPECT_EQ(traits.role, role);
+      EXPECT_EQ(traits.forbids_drops, forbids_drops);
+    }
+}
+
 TEST(PublisherTraits, TheirNumberMeansTheSameToThePreviousRelease) {
   using enum PublisherTraits::Role;
   EXPECT_EQ(PublisherTraits{}.encode(5), 0U);
