@@ -350,8 +350,9 @@ Result<void> Applier::operator()(const DeleteQueue& command) {
   auto vhost = require_vhost(command.vhost);
   if (!vhost) return vhost.error();
   const auto at = (*vhost)->queues.find(command.name);
-  if (at == (*vhost)->queues.end() || at->second->own || (command.uid != 0 && at->second->uid != command.uid))
-    return no_queue(command.name, command.vhost);
+  const bool is_gone = at == (*vhost)->queues.end() || (command.uid != 0 && at->second->uid != command.uid);
+  if (is_gone && !command.remainder.empty()) return {};  // as for DeleteQueues, whose place the command takes
+  if (is_gone || at->second->own) return no_queue(command.name, command.vhost);
   return delete_queue(**vhost, command);
 }
 

@@ -148,8 +148,13 @@ void Broker::propose(std::vector<metadata::Command> commands, std::function<void
   const auto removals = std::ranges::count_if(commands, DebtInquiries::removes_route);
   if (removals == 0 || !has_lasting_transfers()) return env_.propose(std::move(commands), std::move(done), requester);
   const auto all = std::make_shared<const std::vector<metadata::Command>>(std::move(commands));
-  const auto go_on = [this, all, done, requester, since = steady_ms(), left = std::make_shared<std::ptrdiff_t>(removals)](std::uint64_t) {
+  const auto go_on = [this, all, done, requester, since = steady_ms(), left = std::make_shared<std::ptrdiff_t>(removals),
+                      unrouted = std::make_shared<std::uint64_t>(0)](DebtCount letters) {
+    *unrouted += letters.count;
     if (--*left != 0) return;
+    if (*unrouted != 0)
+      return done(std::vector<Result<void>>(all->size(), make_error(Errc::unavailable,
+          "dead letters that may need this exchange or binding wait for a queue that takes none; nothing was changed")));
     if (!has_gone_after_delay(requester, steady_ms() - since)) return env_.propose(*all, done, requester);
     done(std::vector<Result<void>>(all->size(), make_error(Errc::timeout, "the caller has left before the change was proposed")));
   };

@@ -320,7 +320,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
 
   void when_judged(metadata::QueueUid uid, std::function<void()> done) override { queue_deleter_.when_gone(uid, std::move(done)); }
   void await_letters(metadata::QueueUid uid, QueueDebts::Done done) override { queue_deleter_.debts().wait(uid, std::move(done)); }
-  bool expect_deletion(metadata::QueueUid uid) override { return queue_deleter_.debts().expect_deletion(uid); }
   void count_debts(std::string_view removal, std::function<void(std::uint64_t)> done) override;
   void end_queue(metadata::QueueUid uid, DeleteIf condition,
                  std::function<void(const QueueDeletion&)> done) override {

@@ -52,7 +52,8 @@ bool Broker::on_usage(pipe::MemberId member, std::string_view report) {
 
 void Broker::count_debts(std::string_view removal, std::function<void(std::uint64_t)> done) {
   const auto command = metadata::decode_command(removal);
-  command ? queue_deleter_.inquiries().answer(*command, std::move(done)) : done(0);
+  if (!command) return done(0);
+  queue_deleter_.inquiries().answer(*command, [done = std::move(done)](DebtCount count) { done(count.encode()); });
 }
 
 pipe::DeliveryLimits Broker::delivery_limits() const {

@@ -2,7 +2,7 @@
 
 import time
 
-from harness import case, check, closes, eq, until
+from harness import case, check, closes, eq, shows, until
 from test_backup import backup
 from test_out_of_service import fail
 from test_slow_discs import slow_down
@@ -198,6 +198,18 @@ def test_a_queue_that_is_deleted_without_a_leader_sends_its_letters_when_it_has_
     bed.ctl("n1", "clear_policy", "discs")
     bed.start("n2")
     await_lengths(bed, {"target": 2})
+
+
+@case(weight=25, oracle=False, steady=False)
+def test_a_lost_source_counts_until_its_node_is_forgotten(bed):
+    bed.channel("n1").queue_declare("target", durable=True)
+    bed.channel("n2").queue_declare("source", durable=True, arguments={**TO_TARGET, "x-replicas": 1})
+    bed["n2"].kill()
+    bed.channel("n1").queue_delete("source")
+    shows(bed.ctl("n1", "delete_queue", "target", "--if-empty", code=69).text, "may not be empty")
+    bed.ctl("n1", "forget_cluster_node", bed["n2"].node)
+    bed.ctl("n1", "delete_queue", "target", "--if-empty")
+    await_lengths(bed, {})
 
 
 @case(weight=30, oracle=False, table={"lost_permission": False, "cancel_on_failover": True})

@@ -1,5 +1,6 @@
 #include "node/broker/deletion/debt_inquiries.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "base/bound.h"
 #include "node/broker/broker.h"
 #include "node/broker/deletion/route_sources.h"
+#include "node/broker/routing/mqtt_bindings.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
@@ -17,6 +19,12 @@ constexpr Bound<std::size_t> kDebtorsPerSlice{"visited debtors", 256, 1};
 constexpr WorkUnits kDebtorVisitCost = kMicrosecondOfWork;
 /// A node that cannot hear this one may not be suspected.
 constexpr Millis kPingPatienceMs = 3'000;
+/// The shipped value outlasts an election.
+constexpr Bound<Millis> kSourcePatienceMs{"patience with a silent source", 10'000, 1'000};
+/// A leader postpones its commits only for some seconds after an announcement.
+constexpr Bound<Millis> kPromptAnnouncementMs{"prompt announcement", 1'000, 1};
+/// With more queues that lack a leader, one of them is assumed to be a source.
+constexpr Bound<std::size_t> kLeaderlessVisitsMax{"visited leaderless queues", 4'096, 16};
 
 /// Debtors come and go with single messages, so only whole blocks of them are charged.
 void charge_debtors(Broker& broker, MemoryCharge& charge, std::size_t debtors) {
@@ -30,6 +38,7 @@ struct RemovedRoutes {
   std::string vhost;
   std::optional<std::string> destination{};  ///< A policy may change the route of any queue.
   metadata::QueueUid queue{0};               ///< 0 = the destination is an exchange
+  bool yields_to_letters{false};             ///< is refused while dead letters lack their route
   std::optional<ExchangeNames> sources{};    ///< found when they are first needed
 
   bool may_carry_letters_of(const Broker& broker, const Queue& source) {
@@ -42,20 +51,44 @@ struct RemovedRoutes {
     if (!sources) sources = exchanges_leading_to(broker, vhost, *destination, queue != 0);
     return enters_any_of(broker, vhost, *exchange, *sources);
   }
+
+  /// The share of one source in the answer. Stuck letters have unknown targets. The strategy
+  /// at-least-once keeps a letter that has lost its route.
+  std::uint64_t count_in(Broker& broker, metadata::QueueUid uid, bool may_carry) const {
+    const std::uint64_t stuck = may_carry ? broker.queue_deleter().debts().stuck_letters(uid) : 0;
+    if (queue != 0) return std::max(stuck, broker.queues().sender().owed(uid, queue));
+    if (stuck == 0 || !yields_to_letters) return 0;
+    const auto source = broker.queues().queue(uid);
+    return source->settings().dead_letter_at_least_once ? 0
+                                                        : ServedContents::unsent_letters(*source);
+  }
 };
+
+/// A subscriber must be able to leave, whatever the state of other queues.
+bool ends_subscription(const metadata::Catalogue& catalogue, const metadata::BindingDef& binding) {
+  const auto* queue =
+      binding.to_queue ? catalogue.find_queue(binding.vhost, binding.destination) : nullptr;
+  return binding.to_queue && (queue == nullptr || !queue->outlasts_clients() ||
+                              queue->auto_delete || routing::is_mqtt_session_queue(*queue));
+}
 
 std::optional<RemovedRoutes> routes_removed_by(const metadata::Command& command) {
   if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&command))
     return RemovedRoutes{deletion->vhost, deletion->name, deletion->uid};
   if (const auto* deletion = std::get_if<metadata::DeleteExchange>(&command))
-    return RemovedRoutes{deletion->vhost, deletion->name};
+    return RemovedRoutes{deletion->vhost, deletion->name, 0, true};
   if (const auto* unbind = std::get_if<metadata::Unbind>(&command))
-    return RemovedRoutes{unbind->def.vhost, unbind->def.source};
+    return RemovedRoutes{unbind->def.vhost, unbind->def.source, 0, true};
   if (const auto* deletion = std::get_if<metadata::DeletePolicy>(&command))
     return RemovedRoutes{deletion->vhost};
   if (const auto* put = std::get_if<metadata::PutPolicy>(&command))
     return RemovedRoutes{put->def.vhost};
   return std::nullopt;
+}
+
+Millis last_failover_of(const Broker& broker) {
+  const auto& recent = broker.failovers().recent();
+  return recent.empty() ? 0 : recent.front().wall_ms;
 }
 
 }  // namespace
@@ -64,11 +97,11 @@ std::optional<RemovedRoutes> routes_removed_by(const metadata::Command& command)
 struct DebtInquiries::Inquiry {
   Done done;
   std::size_t awaited{1};
-  std::uint64_t owed{0};
+  DebtCount sum{};
 
-  void add(std::uint64_t messages) {
-    owed += messages;
-    if (--awaited == 0) done(owed);
+  void add(DebtCount part) {
+    sum = {sum.count + part.count, sum.is_complete && part.is_complete};
+    if (--awaited == 0) done(sum);
   }
 };
 
@@ -78,40 +111,122 @@ bool DebtInquiries::removes_route(const metadata::Command& command) {
 
 void DebtInquiries::ask(const metadata::Command& removal, Done done) {
   const auto inquiry = std::make_shared<Inquiry>(Inquiry{std::move(done)});
+  for (const pipe::MemberId member : broker_.pipes().heard()) ask_member(member, removal, inquiry);
+  answer(removal, [inquiry](DebtCount own) { inquiry->add(own); });
+}
+
+void DebtInquiries::ask_member(std::uint64_t member, const metadata::Command& removal,
+                               const InquiryRef& inquiry) {
+  ++inquiry->awaited;
+  if (!is_responsive(member)) return inquiry->add({0, false});
   pipe::DebtQuestions peers(broker_.pipes());
-  for (const pipe::MemberId member : broker_.pipes().heard()) {
-    if (!is_responsive(member)) continue;
-    // The answer to an inquiry may take long, and the answer to a ping does not.
-    if (pinged_at_.try_emplace(member, broker_.env().running_ms()).second)
-      peers.ask(member, "", [this, member](std::uint64_t) { pinged_at_.erase(member); });
-    ++inquiry->awaited;
-    unanswered_[++questions_] = {member, inquiry};
-    peers.ask(member, metadata::encode_command(removal),
-              [this, number = questions_, inquiry](std::uint64_t owed) {
-                if (unanswered_.erase(number) != 0) inquiry->add(owed);
-              });
+  // The answer to an inquiry may take long, and the answer to a ping does not.
+  if (pinged_at_.try_emplace(member, broker_.env().running_ms()).second)
+    peers.ask(member, "", [this, member](auto) { pinged_at_.erase(member); });
+  unanswered_[++questions_] = {member, inquiry};
+  peers.ask(member, metadata::encode_command(removal),
+            [this, number = questions_, inquiry](std::optional<std::uint64_t> reply) {
+              if (unanswered_.erase(number) != 0)
+                inquiry->add(reply ? DebtCount::decode(*reply) : DebtCount{0, false});
+            });
+}
+
+/// A source that changes its leader meanwhile may be missed by both nodes.
+void DebtInquiries::ask_all_sources(const metadata::DeleteQueue& deletion, Done done,
+                                    Millis until) {
+  if (until == 0) until = broker_.steady_ms() + kSourcePatienceMs;
+  ask(deletion, [this, deletion, done = std::move(done), until,
+                 failover = last_failover_of(broker_)](DebtCount owed) {
+    owed.is_complete &= !has_unserved_source(deletion) && failover == last_failover_of(broker_);
+    if (owed.is_complete || owed.count != 0 || broker_.steady_ms() >= until) return done(owed);
+    repeated_.emplace_back([=, this] { ask_all_sources(deletion, done, until); });
+  });
+}
+
+/// Any replicated queue may keep a commit for the deleted one. The messages of a shovel from
+/// another virtual host return to their source.
+bool DebtInquiries::has_unserved_source(const metadata::DeleteQueue& deletion) const {
+  const auto is_source = [&](metadata::QueueUid uid) {
+    const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
+    return def != nullptr && uid != deletion.uid && def->vhost == deletion.vhost &&
+           def->type != metadata::QueueType::stream;
+  };
+  const auto& leaderless = broker_.queues().leaderless();
+  const QueueFaults& faults = broker_.queues().faults();
+  return leaderless.size() > kLeaderlessVisitsMax || std::ranges::any_of(leaderless, is_source) ||
+         std::ranges::any_of(faults.own(), [&](const auto& fault) {
+           return faults.is_out_of_service(fault.first) && is_source(fault.first);
+         });
+}
+
+void DebtInquiries::announce(const std::vector<metadata::QueueUid>& uids,
+                             std::function<void(const std::set<metadata::QueueUid>&)> done) {
+  const QueueDebts& debts = broker_.queue_deleter().debts();
+  std::set<metadata::QueueUid> owing;
+  std::vector<metadata::QueueUid> doubted;
+  std::set<std::uint64_t> holders;
+  for (const auto uid : uids) {
+    const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
+    if (def == nullptr || !debts.may_remain(*def)) continue;
+    if (debts.needs_remainder(uid)) {
+      owing.insert(uid);
+    } else if (def->moves() || def->home != broker_.options().self) {
+      doubted.push_back(uid);
+      holders.insert(def->replicas.begin(), def->replicas.end());
+      if (!def->moves()) holders.insert(def->home);
+    }
   }
-  answer(removal, [inquiry](std::uint64_t owed) { inquiry->add(owed); });
+  holders.erase(broker_.options().self);
+  const auto decide = [this, owing, doubted, done = std::move(done),
+                       since = broker_.steady_ms()](DebtCount clear) {
+    std::set<metadata::QueueUid> remaining = owing;
+    if (!clear.is_complete || clear.count != doubted.size() ||
+        broker_.steady_ms() - since > kPromptAnnouncementMs)
+      remaining.insert(doubted.begin(), doubted.end());
+    done(remaining);
+  };
+  const auto inquiry = std::make_shared<Inquiry>(Inquiry{decide});
+  const DebtCount own = expect_deletions(doubted);
+  for (const auto member : holders) ask_member(member, metadata::DeleteQueues{doubted}, inquiry);
+  inquiry->add(own);
+}
+
+/// Counts the queues that this node serves. The answer is incomplete if one of them owes messages.
+DebtCount DebtInquiries::expect_deletions(const std::vector<metadata::QueueUid>& uids) {
+  QueueDebts& debts = broker_.queue_deleter().debts();
+  DebtCount clear;
+  for (const auto uid : uids) {
+    if (debts.needs_remainder(uid)) return {0, false};
+    debts.expect_deletion(uid);
+    if (broker_.queues().served(uid)) ++clear.count;
+  }
+  return clear;
 }
 
 void DebtInquiries::answer(const metadata::Command& removal, Done done) {
-  auto routes = routes_removed_by(removal);
-  if (!routes) return done(0);
+  if (const auto* announced = std::get_if<metadata::DeleteQueues>(&removal))
+    return done(expect_deletions(announced->uids));
+  auto found = routes_removed_by(removal);
+  if (!found) return done({});
+  const auto routes = std::make_shared<RemovedRoutes>(std::move(*found));
+  if (const auto* unbind = std::get_if<metadata::Unbind>(&removal))
+    routes->yields_to_letters = !ends_subscription(broker_.catalogue(), unbind->def);
   const auto inquiry = std::make_shared<Inquiry>(Inquiry{std::move(done)});
-  auto step = [this, inquiry, routes = std::move(*routes),
-               behind = metadata::QueueUid{0}]() mutable {
-    QueueDebts& debts = broker_.queue_deleter().debts();
+  // Only its own node knows of every fault of a queue.
+  if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&removal))
+    inquiry->sum.is_complete = !has_unserved_source(*deletion);
+  auto step = [this, inquiry, routes, behind = metadata::QueueUid{0}]() mutable {
     const bool has_more = visit_debtors(behind, [&](metadata::QueueUid uid) {
-      if (uid == routes.queue) return;
+      if (uid == routes->queue) return;
       ++inquiry->awaited;
-      const auto count = [&debts, inquiry, uid, target = routes.queue](bool has_waited) {
-        inquiry->add(target == 0 ? 0 : debts.owed_to(uid, target, has_waited));
+      if (!routes->may_carry_letters_of(broker_, *broker_.queues().queue(uid)))
+        return inquiry->add({routes->count_in(broker_, uid, false)});
+      const auto count = [this, inquiry, routes, uid](bool is_served) {
+        inquiry->add({routes->count_in(broker_, uid, is_served), is_served});
       };
-      routes.may_carry_letters_of(broker_, *broker_.queues().queue(uid))
-          ? debts.wait(uid, count, QueueDebts::Cause::routing)
-          : count(false);
+      broker_.queue_deleter().debts().wait(uid, count, QueueDebts::Cause::routing);
     });
-    if (!has_more) inquiry->add(0);
+    if (!has_more) inquiry->add({});
     return has_more;
   };
   if (step()) broker_.work().add(std::move(step));
@@ -143,15 +258,25 @@ bool DebtInquiries::is_responsive(std::uint64_t member) const {
          (ping == pinged_at_.end() || broker_.env().running_ms() - ping->second < kPingPatienceMs);
 }
 
+/// Visits one slice. Returns true if many debtors may have paid, as after a start or a failover,
+/// when every queue counts as one.
+bool DebtInquiries::forget_paid_debtors() {
+  const std::size_t before = debtors_.size();
+  if (visit_debtors(pruned_, [](metadata::QueueUid) {})) return debtors_.size() < before;
+  pruned_ = 0;
+  return false;
+}
+
 void DebtInquiries::tick() {
-  if (!visit_debtors(pruned_, [](metadata::QueueUid) {})) pruned_ = 0;
+  if (forget_paid_debtors()) broker_.work().add([this] { return forget_paid_debtors(); });
   std::vector<InquiryRef> given_up;
   std::erase_if(unanswered_, [&](const auto& question) {
     if (is_responsive(question.second.first)) return false;
     given_up.push_back(question.second.second);
     return true;
   });
-  for (const InquiryRef& inquiry : given_up) inquiry->add(0);
+  for (const InquiryRef& inquiry : given_up) inquiry->add({0, false});
+  for (const auto& repeat : std::exchange(repeated_, {})) repeat();
 }
 
 }  // namespace warren::broker

@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/memory/memory_account.h"
@@ -17,25 +18,43 @@ namespace warren::broker {
 
 class Broker;
 
+/// The answer of one or more nodes. It is a lower bound unless it is complete.
+struct DebtCount {
+  std::uint64_t count{0};
+  bool is_complete{true};
+
+  /// The number in pipes.
+  std::uint64_t encode() const { return count * 2 + (is_complete ? 0 : 1); }
+  static DebtCount decode(std::uint64_t number) { return {number / 2, number % 2 == 0}; }
+};
+
 /// An inquiry follows the rejections of this node's clients through the same pipes. A node that
-/// does not respond is not awaited. Owner: the broker's thread.
+/// does not respond makes the answer incomplete. Each `done` is called once, perhaps at once.
+/// Owner: the broker's thread.
 class DebtInquiries {
  public:
-  /// The argument is the number of messages that wait for a queue which is to be deleted.
-  using Done = std::function<void(std::uint64_t owed)>;
+  using Done = std::function<void(DebtCount)>;
 
   /// Whether the command can change the route of a dead letter, without deleting its target.
   static bool removes_route(const metadata::Command& command);
 
   explicit DebtInquiries(Broker& broker) : broker_(broker) {}
 
-  /// Asks about the removal of a route, or about a DeleteQueue. Calls `done` once, perhaps at once.
-  /// Requires: the feature flag `lasting_transfers`.
+  /// Counts the dead letters that would lose their route by the removal, or the messages that wait
+  /// for the queue of a DeleteQueue. Requires: the feature flag `lasting_transfers`.
   void ask(const metadata::Command& removal, Done done);
-  /// The same for the queues of this node alone.
+  /// The same for a queue that must be empty. A count of 0 is complete only if each possible source
+  /// has answered, for which the inquiry is repeated for some time.
+  void ask_all_sources(const metadata::DeleteQueue& deletion, Done done, Millis until = 0);
+  /// Tells all copies of the queues that their deletion is about to be proposed. `done` gets the
+  /// queues that must leave a remainder, because they owe messages or a copy has not answered.
+  void announce(const std::vector<metadata::QueueUid>& uids,
+                std::function<void(const std::set<metadata::QueueUid>& remaining)> done);
+  /// The share of this node in an inquiry, or in the announcement of a DeleteQueues.
   void answer(const metadata::Command& removal, Done done);
   /// A queue of this node may owe messages from now on.
   void note_debtor(metadata::QueueUid uid);
+  std::size_t debtor_count() const { return debtors_.size(); }
   /// Call periodically.
   void tick();
 
@@ -43,6 +62,11 @@ class DebtInquiries {
   struct Inquiry;
   using InquiryRef = std::shared_ptr<Inquiry>;
 
+  void ask_member(std::uint64_t member, const metadata::Command& removal,
+                  const InquiryRef& inquiry);
+  DebtCount expect_deletions(const std::vector<metadata::QueueUid>& uids);
+  bool has_unserved_source(const metadata::DeleteQueue& deletion) const;
+  bool forget_paid_debtors();
   bool is_responsive(std::uint64_t member) const;
   bool visit_debtors(metadata::QueueUid& behind,
                      const std::function<void(metadata::QueueUid)>& visit);
@@ -51,6 +75,7 @@ class DebtInquiries {
   std::set<metadata::QueueUid> debtors_;
   MemoryCharge charge_;  ///< for debtors_
   metadata::QueueUid pruned_{0};
+  std::vector<std::function<void()>> repeated_;  ///< the inquiries that begin anew at the next tick
   /// By the number of the question: the member that was asked, and its inquiry.
   std::map<std::uint64_t, std::pair<std::uint64_t, InquiryRef>> unanswered_;
   std::uint64_t questions_{0};

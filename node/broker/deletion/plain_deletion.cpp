@@ -18,18 +18,12 @@ pipe::MemberId serving_member(const Broker& broker, const metadata::QueueDef& de
   return home == broker.options().self ? 0 : home;
 }
 
-/// Asks the node that serves the queue whether its deletion must leave a remainder. Without the
-/// feature flag, that node waits for the debts instead. Errors: home_down (the queue has moved).
-void ask_for_debts(Broker& broker, const metadata::QueueDef& def,
-                   std::function<void(Asked<bool>)> done) {
-  const bool may_remain = has_lasting_transfers(broker);
-  if (const pipe::MemberId home = serving_member(broker, def); home != 0)
-    return broker.pipes().remote(def, home)->await_letters(
-        may_remain ? pipe::Question::deletion : pipe::Question::letters_sent, std::move(done));
-  QueueDebts& debts = broker.queue_deleter().debts();
-  if (may_remain && broker.queues().served(def.uid)) return done({debts.expect_deletion(def.uid)});
-  debts.wait(def.uid, [done = std::move(done)](bool is_served) {
-    done({false, is_served ? QueueError::none : QueueError::home_down});
+/// Has the node that serves the queue wait for its debts. Returns false if the queue has moved.
+void await_debts(Broker& broker, const metadata::QueueDef& def, QueueDebts::Done done) {
+  const pipe::MemberId home = serving_member(broker, def);
+  if (home == 0) return broker.queue_deleter().debts().wait(def.uid, std::move(done));
+  broker.pipes().remote(def, home)->await_letters([done = std::move(done)](Asked<bool> answer) {
+    done(answer.error != QueueError::home_down);
   });
 }
 
@@ -73,28 +67,23 @@ struct PlainDeletion {
           Vacancies::record(broker, def),
           [self = *this](const Result<void>& recorded) {
             if (!recorded) return self.done({QueueError::none, recorded, 0});
-            if (self.condition.requester.has_gone()) return self.done({QueueError::expired, {}, 0});
             self.propose(0, false);
           },
           condition.requester);
-    if (depth.error == QueueError::home_down) return propose(messages, may_owe_unseen());
-    if (!AtomicCommit::takes_part(def) && !may_await_letters(broker, def.uid))
+    if (has_lasting_transfers(broker))
+      return broker.queue_deleter().inquiries().announce(
+          {def.uid},
+          [self = *this, messages](const auto& left) { self.propose(messages, !left.empty()); });
+    if (depth.error == QueueError::home_down || !may_await_letters(broker, def.uid))
       return propose(messages, false);
-    ask_for_debts(broker, def, [self = *this, messages](Asked<bool> remains) mutable {
-      if (self.condition.requester.has_gone()) return self.done({QueueError::expired, {}, 0});
-      if (remains.error != QueueError::home_down || !self.is_listed())
-        return self.propose(messages, remains.value);
-      self.leaders_left-- == 0 ? self.propose(messages, self.may_owe_unseen()) : self.start();
+    await_debts(broker, def, [self = *this, messages](bool is_served) mutable {
+      const bool asks_again = !is_served && self.is_listed() && self.leaders_left-- != 0;
+      asks_again ? self.start() : self.propose(messages, false);
     });
   }
 
-  /// Only a leader can tell that a queue owes nothing.
-  bool may_owe_unseen() const {
-    return has_lasting_transfers(broker) && AtomicCommit::takes_part(queue->def()) &&
-           !metadata::is_remainder(queue->def());
-  }
-
   void propose(std::uint64_t messages, bool leaves_remainder) const {
+    if (condition.requester.has_gone()) return done({QueueError::expired, {}, 0});
     const metadata::QueueDef& def = queue->def();
     // Another deletion has come first. This one must not discard the remainder of that one.
     if (def.name != name) return done({});
@@ -102,11 +91,8 @@ struct PlainDeletion {
       const bool was_gone = !result && result.error().code == Errc::not_found;
       done({QueueError::none, was_gone ? Result<void>{} : result, messages});
     };
-    QueueDebts& debts = broker.queue_deleter().debts();
-    if (const auto* listed = broker.catalogue().find_queue(def.uid);
-        listed != nullptr && !leaves_remainder)
-      debts.announce_deletion(*listed);
-    broker.apply(debts.deletion_of(def, leaves_remainder), answer, condition.requester);
+    broker.apply(broker.queue_deleter().debts().deletion_of(def, leaves_remainder), answer,
+                 condition.requester);
   }
 };
 
@@ -129,11 +115,18 @@ void delete_with_debts(Broker& broker, const std::shared_ptr<QueueEndpoint>& que
   if (!has_lasting_transfers(broker) || metadata::is_remainder(def) ||
       broker.queues().faults().is_out_of_service(def.uid))
     return begin_deletion(broker, queue, condition, std::move(done));
-  const auto go_on = [&broker, queue, condition, done = std::move(done)](std::uint64_t owed) {
+  const auto go_on = [&broker, queue, condition, done = std::move(done)](DebtCount debts) {
+    const std::uint64_t owed = debts.count;
     // Another deletion may have come first.
     if (metadata::is_remainder(queue->def())) return done({QueueError::gone, {}, 0});
     if (owed != 0) WARREN_PROBE("a deletion counts owed messages");
     if (condition.empty && owed != 0) return done({QueueError::not_empty, {}, owed});
+    if (condition.empty && !debts.is_complete)
+      return done({QueueError::none,
+                   make_error(Errc::unavailable,
+                              "the queue may not be empty, because a node or a queue that may keep "
+                              "messages for it does not answer; nothing was changed"),
+                   0});
     begin_deletion(broker, queue, condition,
                    [&broker, uid = queue->def().uid, owed, done](QueueDeletion end) {
                      end.messages += owed;
@@ -144,8 +137,9 @@ void delete_with_debts(Broker& broker, const std::shared_ptr<QueueEndpoint>& que
                      AwaitedEnds::await_one(broker, uid, [done, end] { done(end); });
                    });
   };
-  broker.queue_deleter().inquiries().ask(metadata::DeleteQueue{def.vhost, def.name, def.uid},
-                                         go_on);
+  DebtInquiries& inquiries = broker.queue_deleter().inquiries();
+  const metadata::DeleteQueue deletion{def.vhost, def.name, def.uid};
+  condition.empty ? inquiries.ask_all_sources(deletion, go_on) : inquiries.ask(deletion, go_on);
 }
 
 void begin_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,

@@ -8,6 +8,7 @@
 #include "base/memory/memory_account.h"
 #include "base/plumbing/probe.h"
 #include "base/turn/debts.h"
+#include "cluster/metadata/inert.h"
 #include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
@@ -33,6 +34,10 @@ constexpr int kLetterSyncs = 4;
 constexpr Millis kLetterReviewMs = 20;
 constexpr Bound<std::size_t> kWaitsPerTurn{"reviewed queue debts", 64, 1};
 constexpr std::uint64_t kLetterWaitBytes = 1'024;  // an estimate, with the request in `done`
+
+QueueSettings current_settings(Broker& broker, const metadata::QueueDef& def) {
+  return obeyed_settings(broker, def, broker.policies_for(def));
+}
 
 /// No policy applies to a remainder, so its arguments take the place of the queue's policies.
 FieldTable remainder_arguments(const metadata::QueueDef& def, const QueueSettings& settings) {
@@ -221,46 +226,34 @@ void QueueDebts::review_some() {
   }
 }
 
-std::uint64_t QueueDebts::owed_to(metadata::QueueUid uid, metadata::QueueUid target,
-                                  bool with_unrouted) const {
+std::uint64_t QueueDebts::stuck_letters(metadata::QueueUid uid) const {
   const auto queue = broker_.queues().queue(uid);
-  if (!queue) return 0;
-  const std::uint64_t known = broker_.queues().sender().owed(uid, target);
-  const OwedLetters owed = ServedContents::owed_letters(*queue);
   const auto stuck = stuck_.find(uid);
-  if (!with_unrouted || !owed.span || stuck == stuck_.end() ||
-      stuck->second.first != owed.span->first)
-    return known;
-  return std::max(known, std::min(owed.dying, stuck->second.end - stuck->second.first));
+  if (!queue || stuck == stuck_.end()) return 0;
+  const OwedLetters owed = ServedContents::owed_letters(*queue);
+  if (!owed.span || stuck->second.first != owed.span->first) return 0;
+  return std::min(owed.dying, stuck->second.end - stuck->second.first);
+}
+
+/// The remainder of a queue that is inert or out of service would never send anything.
+bool QueueDebts::may_remain(const metadata::QueueDef& def) const {
+  return has_lasting_transfers(broker_) && !def.delays && def.type != metadata::QueueType::stream &&
+         !metadata::is_remainder(def) && !metadata::is_inert(def.arguments) &&
+         !broker_.queues().faults().is_out_of_service(def.uid) &&
+         (AtomicCommit::takes_part(def) || current_settings(broker_, def).dead_letter_exchange);
 }
 
 bool QueueDebts::needs_remainder(metadata::QueueUid uid) const {
   const auto queue = broker_.queues().queue(uid);
-  return queue && has_lasting_transfers(broker_) && !queue->def().delays &&
-         !queue->settings().is_remainder &&
-         (ServedContents::owes_messages(*queue) ||
-          ServedContents::owed_letters(*queue).may_be_due != 0);
+  return queue && (ServedContents::owes_messages(*queue) ||
+                   ServedContents::owed_letters(*queue).may_be_due != 0);
 }
 
-bool QueueDebts::expect_deletion(metadata::QueueUid uid) {
-  if (needs_remainder(uid)) return true;
+void QueueDebts::expect_deletion(metadata::QueueUid uid) {
   const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
-  if (def == nullptr || !AtomicCommit::takes_part(*def) || metadata::is_remainder(*def))
-    return false;
+  if (def == nullptr || !def->has_copy(broker_.options().self)) return;
   announced_[uid] = broker_.steady_ms();
   if (const auto queue = broker_.queues().queue(uid)) ServedContents::expect_deletion(*queue);
-  return false;
-}
-
-void QueueDebts::announce_deletion(const metadata::QueueDef& def) {
-  if (!has_lasting_transfers(broker_) || !AtomicCommit::takes_part(def) ||
-      metadata::is_remainder(def))
-    return;
-  for (const std::uint64_t member : def.replicas)
-    if (member == broker_.options().self)
-      expect_deletion(def.uid);
-    else if (member != broker_.queues().leader_of(def.uid))
-      broker_.pipes().remote(def, member)->await_letters(pipe::Question::deletion, [](auto) {});
 }
 
 void QueueDebts::on_takeover(metadata::QueueUid uid) {
@@ -276,9 +269,32 @@ metadata::DeleteQueue QueueDebts::deletion_of(const metadata::QueueDef& def,
                                               bool leaves_remainder) const {
   metadata::DeleteQueue command{def.vhost, def.name, def.uid};
   if (leaves_remainder)
-    command.remainder =
-        remainder_arguments(def, obeyed_settings(broker_, def, broker_.policies_for(def)));
+    command.remainder = remainder_arguments(def, current_settings(broker_, def));
   return command;
+}
+
+std::vector<metadata::Command> QueueDebts::deletions_of(
+    std::vector<metadata::QueueUid> uids, const std::set<metadata::QueueUid>& remaining) const {
+  std::vector<metadata::Command> commands;
+  std::erase_if(uids, [&](metadata::QueueUid uid) {
+    const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
+    if (def == nullptr || !remaining.contains(uid)) return false;
+    commands.emplace_back(deletion_of(*def, true));
+    return true;
+  });
+  if (!uids.empty()) commands.emplace_back(metadata::DeleteQueues{std::move(uids)});
+  return commands;
+}
+
+std::vector<metadata::Command> QueueDebts::unannounced_deletions_of(
+    const std::vector<metadata::QueueUid>& uids) const {
+  std::set<metadata::QueueUid> remaining;
+  for (const auto uid : uids)
+    if (const auto* def = broker_.catalogue().find_queue(uid);
+        def != nullptr && !def->own && may_remain(*def) &&
+        (current_settings(broker_, *def).dead_letter_exchange || needs_remainder(uid)))
+      remaining.insert(uid);
+  return deletions_of(uids, remaining);
 }
 
 void QueueDebts::on_remainder(const metadata::QueueDef& def) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <vector>
 
 #include "base/clock.h"
 #include "cluster/metadata/catalogue.h"
@@ -45,20 +46,26 @@ class QueueDebts {
   bool empty() const { return waits_.empty(); }
   /// The most messages that the awaited queues may still turn into dead letters.
   std::uint64_t awaited_messages() const { return awaited_messages_; }
-  /// The messages that wait in a queue of this node for `target`. Once a wait has given dead
-  /// letters up, their targets are unknown, and they count `with_unrouted`.
-  std::uint64_t owed_to(metadata::QueueUid uid, metadata::QueueUid target,
-                        bool with_unrouted) const;
-  /// Whether a deletion would now have to leave a remainder. Only the queue's leader knows that.
+  /// The dead letters that a wait has given up before their first attempt had ended.
+  std::uint64_t stuck_letters(metadata::QueueUid uid) const;
+
+  /// Whether the deletion of the queue may have to leave a remainder.
+  bool may_remain(const metadata::QueueDef& def) const;
+  /// Whether this node serves the queue, and its deletion would now have to leave a remainder.
   bool needs_remainder(metadata::QueueUid uid) const;
-  /// Returns needs_remainder(), and keeps a false answer true for the time that a deletion takes.
-  /// A node that does not lead the queue does the same if it takes the queue over.
-  bool expect_deletion(metadata::QueueUid uid);
-  /// Has all copies of the queue expect its deletion, which is about to be proposed.
-  void announce_deletion(const metadata::QueueDef& def);
+  /// The queue sends no new commit for the time that a deletion takes, also if this node only takes
+  /// it over later. Requires: !needs_remainder().
+  void expect_deletion(metadata::QueueUid uid);
   void on_takeover(metadata::QueueUid uid);
   /// The command that deletes the queue. A remainder keeps the settings that make its dead letters.
   metadata::DeleteQueue deletion_of(const metadata::QueueDef& def, bool leaves_remainder) const;
+  /// The commands that delete the queues, of which the `remaining` ones leave remainders.
+  std::vector<metadata::Command> deletions_of(std::vector<metadata::QueueUid> uids,
+                                              const std::set<metadata::QueueUid>& remaining) const;
+  /// The same for a caller that cannot wait for an inquiry. Each queue that makes dead letters
+  /// leaves a remainder, which decides by itself whether it owes any.
+  std::vector<metadata::Command> unannounced_deletions_of(
+      const std::vector<metadata::QueueUid>& uids) const;
   /// Logs the beginning of a remainder.
   void on_remainder(const metadata::QueueDef& def);
   /// Logs how many dead letters end with a deleted queue. Requires: Queues::drop() follows.

@@ -349,23 +349,22 @@ void QueueDeleter::wind_up(metadata::QueueUid uid) {
   });
 }
 
-/// Each remainder takes a command of its own, because its failure must not stop the others.
-void QueueDeleter::propose_remainders(std::vector<metadata::QueueUid> uids, Proposed done) {
-  std::vector<metadata::Command> commands;
+/// Each command is applied by itself, because its failure must not stop the others.
+void QueueDeleter::propose_announced(std::vector<metadata::QueueUid> uids,
+                                     const std::set<metadata::QueueUid>& remaining, Proposed done) {
+  const auto outcome = std::make_shared<Result<void>>();
+  // Another deletion or another leader may have come during the announcement.
   std::erase_if(uids, [&](metadata::QueueUid uid) {
-    const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
-    if (def == nullptr) return false;
-    if (!debts_.needs_remainder(uid)) {
-      debts_.announce_deletion(*def);
-      return false;
-    }
-    commands.emplace_back(debts_.deletion_of(*def, true));
-    wind_up(uid);  // A node that stops waits for its messages from now on.
+    if (ending_.contains(uid)) return false;
+    if (const auto* def = broker_.catalogue().find_queue(uid); def && !metadata::is_remainder(*def))
+      *outcome = make_error(Errc::unavailable, "the queue's leader has changed");
     return true;
   });
-  if (commands.empty()) return broker_.apply(metadata::DeleteQueues{uids}, std::move(done));
-  if (!uids.empty()) commands.emplace_back(metadata::DeleteQueues{std::move(uids)});
-  const auto outcome = std::make_shared<Result<void>>();
+  if (uids.empty()) return done(*outcome);
+  // A node that stops waits for the messages of the remainders from now on.
+  for (const auto uid : uids)
+    if (remaining.contains(uid)) wind_up(uid);
+  const auto commands = debts_.deletions_of(std::move(uids), remaining);
   const auto count_result =
       after_all_calls(commands.size(), [outcome, done = std::move(done)] { done(*outcome); });
   for (const metadata::Command& command : commands)
@@ -377,7 +376,7 @@ void QueueDeleter::propose_remainders(std::vector<metadata::QueueUid> uids, Prop
 
 void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed done) {
   broker_.work().budget().pay(kQueueEndCost * std::ssize(uids));
-  propose_remainders(uids, [this, uids, done = std::move(done)](const Result<void>& result) {
+  const auto proposed = [this, uids, done = std::move(done)](const Result<void>& result) {
     if (!result) {
       for (const auto uid : uids)
         if (const auto found = ending_.find(uid); found != ending_.end())
@@ -388,6 +387,9 @@ void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed
     for (const auto uid : uids)
       if (!result || !serves_remainder(uid)) tell(uid);
     done(result);
+  };
+  inquiries_.announce(uids, [this, uids, proposed](const std::set<metadata::QueueUid>& remaining) {
+    propose_announced(uids, remaining, proposed);
   });
 }
 

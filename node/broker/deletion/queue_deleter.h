@@ -105,7 +105,8 @@ class QueueDeleter {
   void close(metadata::QueueUid uid);
   using Proposed = std::function<void(const Result<void>&)>;
   void propose(const std::vector<metadata::QueueUid>& uids, Proposed done);
-  void propose_remainders(std::vector<metadata::QueueUid> uids, Proposed done);
+  void propose_announced(std::vector<metadata::QueueUid> uids,
+                         const std::set<metadata::QueueUid>& remaining, Proposed done);
   bool serves_remainder(metadata::QueueUid uid) const;
   void wind_up(metadata::QueueUid uid);
   void renew_waiters(metadata::QueueUid uid);

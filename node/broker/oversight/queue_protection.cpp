@@ -56,7 +56,9 @@ Result<void> check_unprotected(const Broker& broker, const metadata::QueueDef& q
 }
 
 Result<void> check_deletion(const Broker& broker, const metadata::Command& command) {
-  if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&command))
+  // Only the broker asks for a remainder, also for a protected queue that ends by itself.
+  if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&command);
+      deletion != nullptr && deletion->remainder.empty())
     if (const auto* queue = broker.catalogue().find_queue(deletion->vhost, deletion->name))
       return check_unprotected(broker, *queue);
   if (const auto* deletion = std::get_if<metadata::DeleteVhost>(&command))

@@ -378,10 +378,8 @@ bool HomeSide::on_ask(In& in, Op op) {
     return true;
   }
   in_session(uid, [this, request, uid, pending, question = static_cast<Question>(what)](const auto& queue) {
-    const bool remains = question == Question::deletion && host_.expect_deletion(uid);
     if (!queue) return answer(request, missing(uid));
     if (pending.is_abandoned()) return answer(request, QueueError::expired);
-    if (question == Question::deletion) return answer(request, QueueError::none, remains ? "\x01" : "");
     if (question == Question::letters_sent)
       return host_.await_letters(uid, [this, request, session = session_](bool is_served) {
         if (session == session_) answer(request, is_served ? QueueError::none : QueueError::home_down);

@@ -122,8 +122,6 @@ class PipeHost {
   virtual void when_judged(metadata::QueueUid, std::function<void()> done) = 0;
   /// As QueueDebts::wait().
   virtual void await_letters(metadata::QueueUid, std::function<void(bool is_served)> done) = 0;
-  /// As QueueDebts::expect_deletion().
-  virtual bool expect_deletion(metadata::QueueUid) { return false; }
   /// As DebtInquiries::answer(), for an encoded command.
   virtual void count_debts(std::string_view, std::function<void(std::uint64_t)> done) { done(0); }
   /// A client of another node wants a queue of this one deleted if the condition holds.

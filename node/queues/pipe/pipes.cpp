@@ -347,11 +347,11 @@ bool Pipes::end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition,
   return true;
 }
 
-void DebtQuestions::ask(MemberId member, std::string_view removal, std::function<void(std::uint64_t)> done) {
+void DebtQuestions::ask(MemberId member, std::string_view removal, std::function<void(std::optional<std::uint64_t>)> done) {
   ClientSide& side = pipes_.peer(member).client;
-  if (!side.reachable() || !side.link().open()) return done(0);
+  if (!side.reachable() || !side.link().open()) return done(std::nullopt);
   const std::uint64_t id = side.request(0, 0, [done = std::move(done)](QueueError error, In& in, const BlockRef&) {
-    done(error == QueueError::none ? in.num() : 0);
+    done(error == QueueError::none ? std::optional(in.num()) : std::nullopt);
   });
   Out out = side.op(Op::debts);
   out.num(id);

@@ -118,8 +118,8 @@ class Pipes {
 class DebtQuestions {
  public:
   explicit DebtQuestions(Pipes& pipes) : pipes_(pipes) {}
-  /// Calls PipeHost::count_debts on the member. `done` gets 0 if the session ends first.
-  void ask(MemberId member, std::string_view removal, std::function<void(std::uint64_t)> done);
+  /// Calls PipeHost::count_debts on the member. `done` gets nothing if the session ends first.
+  void ask(MemberId member, std::string_view removal, std::function<void(std::optional<std::uint64_t>)> done);
 
  private:
   Pipes& pipes_;

@@ -89,10 +89,9 @@ void RemoteQueue::ask_settled(std::function<void(Asked<bool>)> done) {
   ask<bool>(Question::settled, std::move(done), [](In&) { return true; });
 }
 
-void RemoteQueue::await_letters(Question question, std::function<void(Asked<bool>)> done) {
-  if (!side_.link().open())
-    return done({false, question == Question::deletion ? QueueError::home_down : QueueError::none});
-  ask<bool>(question, std::move(done), [](In& in) { return !in.at_end(); });
+void RemoteQueue::await_letters(std::function<void(Asked<bool>)> done) {
+  if (!side_.link().open()) return done({true});
+  ask<bool>(Question::letters_sent, std::move(done), [](In&) { return true; });
 }
 
 void RemoteQueue::ask_depth(std::function<void(Asked<QueueDepth>)> done) {

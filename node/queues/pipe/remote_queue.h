@@ -44,10 +44,9 @@ class RemoteQueue final : public QueueEndpoint {
   void ask_depth(std::function<void(Asked<QueueDepth>)> done) override;
   void ask_stats(std::function<void(Asked<QueueStats>)> done) override;
   void ask_consumers(std::function<void(Asked<std::vector<ConsumerInfo>>)> done) override;
-  /// Asks Question::letters_sent or Question::deletion. Without a session, the first question
-  /// is answered at once, and the second one fails.
+  /// Asks Question::letters_sent. Without a session, it is answered at once.
   /// `done` may outlive this object.
-  void await_letters(Question question, std::function<void(Asked<bool> remains)> done);
+  void await_letters(std::function<void(Asked<bool>)> done);
   void touched() override { tell(Question::touched); }
   /// The same; `done` hears whether the queue did.
   void touch(std::function<void(QueueError)> done) { tell(Question::touched, std::move(done)); }

@@ -165,9 +165,7 @@ enum class Question : std::uint8_t {
   settled = 8,  ///< answered when what was settled before is durable
   end_unused = 9, end_empty = 10, end_unused_empty = 11,  ///< delete the queue if it is so
   letters_sent = 12,  ///< answered when a deletion no longer has to wait for dead letters
-  // These need the feature flag lasting_transfers.
-  deletion = 13,  ///< answered with the result of PipeHost::expect_deletion
-  end = 14,       ///< delete the queue in any case
+  end = 13,  ///< delete the queue in any case; needs the feature flag lasting_transfers
 };
 
 /// The bytes that a delivery counts for in a consumer's window, beside its record.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/metadata/remainder.h"
+#include "node/broker/oversight/queue_protection.h"
 #include "node/clients/transaction_commit.h"
 #include "node/message/copy_record.h"
 #include "node/queues/atomic_commit.h"
@@ -401,6 +402,89 @@ TEST_F(OwedMessagesTest, TheRemovalOfARouteWaitsForEarlierRejections) {
     EXPECT_TRUE(is_removed);
     EXPECT_EQ(ready("far"), ++letters);
   }
+}
+
+TEST_F(OwedMessagesTest, TheRemovalOfARouteIsRefusedWhileLettersAreStuckWithoutIt) {
+  constexpr std::uint64_t kJobs = 5;
+  for (std::uint64_t n = 0; n < kJobs; ++n) publish(client_, "jobs", "job");
+  consume(client_, "jobs", "worker");
+  sync();
+  client_.send(1, amqp::BasicNack{kJobs, true, false});
+  turn();
+  std::optional<Result<void>> removal;
+  const auto remove_exchange = [&] {
+    broker_->apply(metadata::DeleteExchange{"/", "dlx"},
+                   [&removal](const Result<void>& result) { removal = result; });
+  };
+  remove_exchange();
+  for (int second = 0; second < 15; ++second) {  // The source's disc stalls.
+    env_.clock.advance(1'000);
+    broker_->on_time(env_.clock.steady_ms());
+    turn();
+    env_.sync_metadata();
+  }
+  ASSERT_TRUE(removal && !*removal);
+  EXPECT_EQ(removal->error().code, Errc::unavailable);
+  pass_seconds(1);
+  EXPECT_EQ(ready("failed"), kJobs);
+  remove_exchange();
+  sync();
+  EXPECT_TRUE(*removal);
+}
+
+TEST_F(OwedMessagesTest, InquiriesVisitNoQueuesThatHaveOnlyBeenTakenOver) {
+  DebtInquiries& inquiries = broker_->queue_deleter().inquiries();
+  for (metadata::QueueUid other = 1'000; other < 101'000; ++other) inquiries.note_debtor(other);
+  pass_seconds(2);
+  EXPECT_EQ(inquiries.debtor_count(), 0U);
+}
+
+TEST_F(OwedMessagesTest, AProtectedQueueThatEndsByItselfLeavesARemainder) {
+  metadata::PolicyDef policy{
+      .vhost = "/", .name = "keep", .pattern = "^passing$", .apply_to = "queues"};
+  policy.definition = R"({"protected":true})";
+  apply(metadata::PutPolicy{policy});
+  FieldTable arguments;
+  arguments.set("x-dead-letter-exchange", FieldValue("dlx"));
+  arguments.set("x-expires", FieldValue(std::int32_t{2'000}));
+  declare(client_, "passing", true, arguments);
+  ASSERT_FALSE(check_unprotected(*broker_, broker_->queue("/", "passing")->def()));
+  set_refusing("failed", true);
+  reject_job("passing");
+  sync();
+  broker_->queue_deleter().end(uid("passing"));
+  sync();
+  EXPECT_NE(remainder(), "");
+}
+
+TEST_F(OwedMessagesTest, ATargetRefusesTheSecondOfTwoMovesThatEachFit) {
+  FieldTable arguments;
+  arguments.set("x-max-length", FieldValue(std::int32_t{1}));
+  declare(client_, "short", true, arguments);
+  declare(client_, "parked");
+  const metadata::QueueUid target = uid("short");
+  std::vector<std::shared_ptr<AtomicCommit>> moves;
+  for (const char* name : {"jobs", "parked"}) {
+    constexpr HolderId kMover = 1'000;
+    const auto source = broker_->endpoint("/", name);
+    const auto move = moves.emplace_back(make_atomic_commit(*broker_));
+    move->set_publisher(nullptr, {.forbids_drops = true});
+    publish(client_, name, name);
+    source->get(kMover, false, [&](const GetResult& got) {
+      move->add(copy_record(got.delivery->message, {}), {&target, 1});
+      move->settle(source, {{kMover, Settle::ack, {got.delivery->position}}}, true);
+    });
+    sync();
+  }
+  for (const auto& move : moves) move->start([](CommitResult) {});
+  Bodies arrived;
+  for (std::size_t n = 0; n < moves.size(); ++n) {
+    pass_seconds(3);
+    ASSERT_EQ(ready("short"), 1U);
+    arrived.push_back(call(client_, 1, amqp::BasicGet{0, "short", true}).body);
+  }
+  std::ranges::sort(arrived);
+  EXPECT_EQ(arrived, (Bodies{"jobs", "parked"}));
 }
 
 TEST_F(OwedMessagesTest, TheRemovalOfAnotherRouteWaitsForNoRejection) {

@@ -54,6 +54,28 @@ TEST_F(MqttStateTest, AnImportedQueueIsASessionAndACleanStartDeletesIt) {
 
 constexpr const char* kQueueOfA = "mqtt-subscription-aqos1";
 
+TEST_F(MqttStateTest, TheDeadLettersOfADiscardedSessionStillArrive) {
+  metadata::PutCluster cluster;
+  cluster.def = {std::string(16, 'c'), "rabbit@n1", {"lasting_transfers"}};
+  everywhere(cluster);
+  FieldTable arguments;
+  arguments.set("x-dead-letter-exchange", FieldValue(""));
+  arguments.set("x-dead-letter-routing-key", FieldValue("dead"));
+  arguments.set("x-dead-letter-strategy", FieldValue("at-least-once"));
+  arguments.set("x-message-ttl", FieldValue(std::int32_t{100}));
+  queue_on(1, kQueueOfA, true, arguments);
+  publish(client_on(1), kQueueOfA, "expired");
+  run(1'000);
+  Connect wish = persistent("a");
+  wish.queues = {kQueueOfA};
+  wish.clean_start = true;
+  EXPECT_FALSE(present(connect(2, wish)));
+  EXPECT_EQ(broker(1).endpoint("/", kQueueOfA), nullptr);
+  queue_on(1, "dead");
+  run(10'000);
+  EXPECT_EQ(broker(1).queue("/", "dead")->depth().ready, 1U);
+}
+
 TEST_F(MqttStateTest, ASessionEndsWhenItsOnlyQueueIsDeleted) {
   Connect wish = persistent("a");
   wish.queues = {kQueueOfA};

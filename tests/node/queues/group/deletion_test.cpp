@@ -1,0 +1,102 @@
+// The deletion of a queue while copies of it, or its sources, do not answer.
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "tests/node/queues/group/group_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+/// The queue `q` has a copy on each node, and may keep messages for `target`.
+class AnnouncedDeletionTest : public GroupTest {
+ protected:
+  AnnouncedDeletionTest() {
+    metadata::PutCluster cluster;
+    cluster.def = {std::string(16, 'c'), "rabbit@n1", {"lasting_transfers"}};
+    everywhere(cluster);
+    declare();
+    next_uid_ = uid_ + 1;
+    queue_on(2, "target");
+    elect(1);
+    run();
+  }
+
+  void delete_through(MemberId member, const char* name, const DeleteIf& condition = {}) {
+    deletion_.reset();
+    broker(member).delete_queue(broker(member).endpoint("/", name), condition,
+                                [this](const QueueDeletion& end) { deletion_ = end; });
+    run();
+  }
+  void pass_seconds(int seconds) {
+    for (; seconds > 0; --seconds) pass(1'000);
+  }
+  bool has_left_remainder() const {
+    return std::ranges::any_of(history_, [](const metadata::Command& command) {
+      const auto* deletion = std::get_if<metadata::DeleteQueue>(&command);
+      return deletion != nullptr && !deletion->remainder.empty();
+    });
+  }
+  bool is_listed(const char* name) { return broker(2).endpoint("/", name) != nullptr; }
+  void expect_target_to_stay() {
+    delete_through(2, "target", {.empty = true});
+    pass_seconds(12);
+    ASSERT_TRUE(deletion_ && !deletion_->result);
+    EXPECT_EQ(deletion_->result.error().code, Errc::unavailable);
+    EXPECT_TRUE(is_listed("target"));
+  }
+
+  std::optional<QueueDeletion> deletion_;
+};
+
+TEST_F(AnnouncedDeletionTest, AQueueLeavesNoRemainderIfAllCopiesHaveAnswered) {
+  delete_through(2, "q");
+  EXPECT_FALSE(is_listed("q"));
+  EXPECT_FALSE(has_left_remainder());
+}
+
+TEST_F(AnnouncedDeletionTest, AQueueDecidesAsARemainderIfACopyIsCutOffFromTheProposer) {
+  part(2, 3);
+  delete_through(2, "q");
+  EXPECT_TRUE(has_left_remainder());
+  pass_seconds(1);
+  EXPECT_TRUE(deletion_.has_value());
+  EXPECT_EQ(broker(2).catalogue().find_queue(uid_), nullptr);
+}
+
+TEST_F(AnnouncedDeletionTest, TheLeaderProposesNoDeletionBeforeASilentCopyIsGivenUp) {
+  net_.stalled = {1, 3};
+  broker(1).queue_deleter().end_if(uid_, {.unused = true}, [](const QueueDeletion&) {});
+  run();
+  EXPECT_TRUE(is_listed("q"));
+  pass_seconds(4);
+  EXPECT_FALSE(is_listed("q"));
+  EXPECT_TRUE(has_left_remainder());
+}
+
+TEST_F(AnnouncedDeletionTest, AQueueIsNotKnownToBeEmptyWhileASourceHasNoLeader) {
+  kill(1);
+  expect_target_to_stay();
+  delete_through(2, "target");
+  EXPECT_FALSE(is_listed("target"));
+}
+
+TEST_F(AnnouncedDeletionTest, AQueueIsNotKnownToBeEmptyWhileANodeIsSilent) {
+  net_.stalled = {2, 1};
+  expect_target_to_stay();
+}
+
+TEST_F(AnnouncedDeletionTest, AnEmptyQueueIsDeletedOnceItsSourceHasTheNextLeader) {
+  kill(1);
+  delete_through(2, "target", {.empty = true});
+  pass_seconds(1);
+  EXPECT_TRUE(is_listed("target"));
+  elect(3);
+  pass_seconds(3);
+  EXPECT_FALSE(is_listed("target"));
+}
+
+}  // namespace
+}  // namespace warren::broker::test
