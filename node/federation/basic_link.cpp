@@ -46,7 +46,6 @@ void BasicLink::leave() {
   retained_from_ = 0;
   holds_acknowledgements_ = false;
   accepted_tags_.clear();
-  consuming_ = cancelling_ = false;
 }
 
 std::unique_ptr<shovel::Endpoint> BasicLink::make_endpoint(End end,
@@ -73,7 +72,7 @@ void BasicLink::on_both_open() {
 }
 
 void BasicLink::fail(End end, const std::string& why) {
-  if (phase_ == Phase::draining || phase_ == Phase::closing) return on_both_closed();
+  if (is_ending()) return on_both_closed();
   const bool at_upstream = end == End::upstream;
   std::string reason = at_upstream ? fmt::format("upstream {}: {}", uri().shown, why)
                                    : fmt::format("downstream: {}", why);
@@ -103,21 +102,17 @@ bool BasicLink::expects_answers(End end) const {
 
 void BasicLink::tick() {
   if (phase_ == Phase::running || phase_ == Phase::preparing) retry_refused();
-  if (now_ >= deadline_) {
-    if (phase_ == Phase::draining || phase_ == Phase::closing) {
-      on_both_closed();
-    } else if (phase_ == Phase::cleaning) {
-      if (cleans_up_) clean_up_problem_ = fmt::format("upstream {}: no answer came", uri().shown);
-      leave();
-      phase_ = Phase::finished;
-    }
+  if (phase_ == Phase::cleaning && now_ >= deadline_) {
+    if (cleans_up_) clean_up_problem_ = fmt::format("upstream {}: no answer came", uri().shown);
+    leave();
+    phase_ = Phase::finished;
   }
   settle();
   if (phase_ == Phase::running && !holds_acknowledgements_) acknowledge_each();
 }
 
 bool BasicLink::reads(End end) const {
-  if (end == End::downstream || !consuming_) return true;
+  if (end == End::downstream || !consuming()) return true;
   // With confirms, the prefetch stops the deliveries, and the upstream's answers are still needed.
   if (blocked_ && upstream_.ack_mode != AckMode::on_confirm) return false;
   return !destination_is_full() && retained_.bytes() < kRetainedBytesMax;
@@ -139,19 +134,7 @@ std::function<void(std::uint16_t, const std::string&)> BasicLink::if_missing(Nex
 void BasicLink::consume(const std::string& queue, const FieldTable& arguments, const Next& done) {
   begin_consuming({queue, upstream_.consumer_tag, arguments.encode(), upstream_.prefetch,
                    upstream_.ack_mode == AckMode::no_ack},
-                  [this, done](std::string_view tag) {
-                    consumer_tag_ = tag;
-                    consuming_ = true;
-                    if (done) done();
-                  });
-}
-
-void BasicLink::cancel() {
-  cancelling_ = true;
-  client(End::upstream)
-      .call<amqp::BasicCancelOk>(
-          amqp::BasicCancel{consumer_tag_, false},
-          [this](const amqp::BasicCancelOk&) { consuming_ = cancelling_ = false; });
+                  done);
 }
 
 void BasicLink::on_delivery(const shovel::Incoming& message) {
@@ -207,7 +190,7 @@ void BasicLink::retry_refused() {
   requeue_refused();
   retained_.allow_attempt();
   // A paused link that makes no progress leaves the messages to the upstream's other consumers.
-  if ((consuming_ && !cancelling_) || now_ - accepted_at_ < kRetainWhilePaused) return;
+  if (consuming() || now_ - accepted_at_ < kRetainWhilePaused) return;
   for (const auto& message : retained_.take_refused()) client(End::upstream).requeue(message.tag);
 }
 
@@ -232,7 +215,6 @@ void BasicLink::settle() {
           .publish(destination_of(message.routing_key), message.properties, message.body, {});
       retained_.add(++published_, std::move(message));
     }
-  if (phase_ == Phase::draining) drain();
   if (phase_ != Phase::finished) return;
   phase_ = Phase::idle;
   host_.finished(std::exchange(clean_up_problem_, {}));
@@ -248,21 +230,8 @@ void BasicLink::finish(bool clean_up, Millis now) {
   now_ = now;
   if (phase_ == Phase::cleaning) return;
   cleans_up_ = clean_up && has_resources();
-  if (phase_ == Phase::draining || phase_ == Phase::closing) return;
-  if (phase_ != Phase::running) return on_both_closed();
-  phase_ = Phase::draining;
-  deadline_ = now + kDrainMs;
-  drain();
-}
-
-void BasicLink::drain() {
-  if (!is_free(End::upstream)) return;
-  if (consuming_) return cancel();
-  if (unsettled_.sent() + retained_.sent() > 0) return;
-  // Confirmed messages behind a refused one can be acknowledged only after that one is requeued.
-  requeue_refused();
-  acknowledge_confirmed();
-  close_ends();
+  if (is_ending()) return;
+  phase_ == Phase::running ? begin_drain(now) : on_both_closed();
 }
 
 void BasicLink::on_both_closed() {

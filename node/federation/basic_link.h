@@ -44,7 +44,6 @@ class BasicLink : public Link {
   /// Returns the handler for the refusal of a passive declaration. It calls `missing` after a 404.
   std::function<void(std::uint16_t, const std::string&)> if_missing(Next missing);
   void consume(const std::string& queue, const FieldTable& arguments, const Next& done);
-  void cancel();
   /// Stops the deliveries without cancelling the consumer, by leaving its prefetch used up.
   void hold_acknowledgements(bool holds);
   void run(std::string warning = {});
@@ -52,7 +51,6 @@ class BasicLink : public Link {
   /// Calls advance() if the link runs.
   void go_on();
 
-  bool consuming() const { return consuming_; }
   std::uint64_t forwarded() const { return status_.forwarded; }
   Millis now() const { return now_; }
 
@@ -75,15 +73,11 @@ class BasicLink : public Link {
   void leave() final;
 
   void retry_refused();
-  void acknowledge_confirmed();
-  void drain();
+  void acknowledge_confirmed() final;
   void enter(LinkStatus::State state, std::string reason, std::string warning);
 
   LinkHost& host_;
   Millis requeued_at_{0};  ///< when refused messages were last requeued
-  bool consuming_{false};  ///< deliveries may arrive
-  bool cancelling_{false};
-  std::string consumer_tag_;
   bool cleans_up_{false};
   std::string clean_up_problem_;
   /// After the first refusal, later publishes are tracked here. The tags in `unsettled_` are all

@@ -105,13 +105,32 @@ void Engine::failed(End end, const std::string& why, Millis now) {
 }
 
 void Engine::close_ends() {
-  phase_ = Phase::closing;
+  phase_ = is_ending() ? Phase::leaving : Phase::closing;
   endpoint(End::source)->close();
   endpoint(End::destination)->close();
 }
 
+void Engine::begin_drain(Millis now) {
+  constexpr Millis kDrainMs = 3'000;
+  now_ = now;
+  deadline_ = now + kDrainMs;
+  phase_ = phase_ == Phase::closing ? Phase::leaving : Phase::draining;
+  continue_drain();
+}
+
+/// The consumer is cancelled first, because each acknowledgement would bring another delivery.
+/// Confirmed messages behind a refused one may wait until that one is requeued.
+void Engine::continue_drain() {
+  if (phase_ != Phase::draining) return;
+  if (consuming() && client(End::source).running() && !client(End::source).calling()) cancel();
+  const bool is_answered = !consuming() && unsettled_.sent() == 0;
+  if (is_answered && can_requeue()) requeue_refused();
+  acknowledge_confirmed();
+  if (is_answered) close_ends();
+}
+
 void Engine::on_end(End end, const std::string& why) {
-  if (phase_ != Phase::closing) return fail(end, why);
+  if (phase_ != Phase::closing && phase_ != Phase::leaving) return fail(end, why);
   disconnect(end);
   if (!is_reached(End::source) && !is_reached(End::destination)) on_both_closed();
 }
@@ -131,6 +150,7 @@ void Engine::leave() {
   unsettled_ = {};
   published_ = 0;
   blocked_ = false;
+  consumer_tag_.reset();
 }
 
 // ---- bytes and time -----------------------------------------------------------------------------
@@ -146,6 +166,7 @@ void Engine::on_bytes(End end, std::string_view bytes, Millis now) {
   if (endpoint(end) == nullptr) return;
   endpoint(end)->on_bytes(bytes, now);
   settle();
+  continue_drain();
 }
 
 void Engine::on_tick(Millis now) {
@@ -155,7 +176,9 @@ void Engine::on_tick(Millis now) {
     if (endpoint(end) != nullptr) endpoint(end)->on_tick(now, expects_answers(end));
   }
   if (phase_ == Phase::waiting && now >= deadline_) start(now);
+  if (is_ending() && now >= deadline_) on_both_closed();
   tick();
+  continue_drain();
 }
 
 // ---- messages -----------------------------------------------------------------------------------
@@ -173,7 +196,7 @@ void Engine::select_confirms(std::function<void()> done) {
           [done = std::move(done)](const amqp::ConfirmSelectOk&) { done(); });
 }
 
-void Engine::begin_consuming(Consumer consumer, std::function<void(std::string_view)> done) {
+void Engine::begin_consuming(Consumer consumer, std::function<void()> done) {
   amqp::BasicQos qos;
   qos.prefetch_count = consumer.prefetch;
   const auto consume = [this, consumer = std::move(consumer),
@@ -183,11 +206,19 @@ void Engine::begin_consuming(Consumer consumer, std::function<void(std::string_v
     method.consumer_tag = consumer.tag;
     method.no_ack = consumer.no_ack;
     method.arguments.pairs = consumer.arguments;
-    client(End::source).call<amqp::BasicConsumeOk>(method, [done](const amqp::BasicConsumeOk& ok) {
-      done(ok.consumer_tag);
-    });
+    client(End::source)
+        .call<amqp::BasicConsumeOk>(method, [this, done](const amqp::BasicConsumeOk& ok) {
+          consumer_tag_ = ok.consumer_tag;
+          if (done) done();
+        });
   };
   client(End::source).call<amqp::BasicQosOk>(qos, consume);
+}
+
+void Engine::cancel() {
+  client(End::source)
+      .call<amqp::BasicCancelOk>(amqp::BasicCancel{*consumer_tag_, false},
+                                 [this](const amqp::BasicCancelOk&) { consumer_tag_.reset(); });
 }
 
 std::size_t Engine::requeue_refused() {

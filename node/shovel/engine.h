@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -65,13 +66,12 @@ class Engine {
     preparing,
     running,
     waiting,   ///< for the next attempt, until deadline_
-    draining,  ///< waits for the last confirms
-    closing,
+    draining,  ///< waits for the last confirms, until deadline_ at most
+    leaving,   ///< closes both ends after a drain, until the same time
+    closing,   ///< closes both ends, because its work is done
     cleaning,  ///< deletes its queue at the source, on a connection of its own
     finished,  ///< the host has yet to be told
   };
-  /// An orderly end waits this long for the last confirms.
-  static constexpr Millis kDrainMs = 3'000;
   struct Consumer {
     std::string queue, tag, arguments;
     std::uint16_t prefetch{0};
@@ -90,11 +90,16 @@ class Engine {
   virtual void on_confirm(std::uint64_t number, bool multiple, bool accepted) = 0;
   /// Calls fail(), except while closing. Then on_both_closed() follows the end of the second one.
   virtual void on_end(End end, const std::string& why);
+  /// It is also called when a drain has run out of time.
   virtual void on_both_closed() = 0;
   virtual void fail(End end, const std::string& why) = 0;
   /// Sends whatever is due after an input.
   virtual void settle() = 0;
   virtual void tick() = 0;
+  /// Acknowledges all that the destination has confirmed, as far as the source allows.
+  virtual void acknowledge_confirmed() = 0;
+  /// Whether the source delivers a requeued message again.
+  virtual bool can_requeue() const { return true; }
   /// Whether the silence of this end counts as a failure.
   virtual bool expects_answers(End end) const { return reads(end); }
   virtual void before_disconnect(Endpoint& /*endpoint*/) {}
@@ -115,14 +120,22 @@ class Engine {
   bool destination_is_full() const;
 
   void select_confirms(std::function<void()> done);
-  /// `done` gets the consumer's tag.
-  void begin_consuming(Consumer consumer, std::function<void(std::string_view)> done);
+  /// `done` may be empty.
+  void begin_consuming(Consumer consumer, std::function<void()> done);
+  /// Requires: consuming(), and no call to the source is under way.
+  void cancel();
+  /// Whether deliveries of an AMQP 0-9-1 source may arrive.
+  bool consuming() const { return consumer_tag_.has_value(); }
   /// Returns the messages that the destination has refused to the source, and counts them.
   std::size_t requeue_refused();
   /// Acknowledges the confirmed messages one by one, so that an unconfirmed one does not use up the
   /// prefetch. Requires: the source speaks AMQP 0-9-1.
   void acknowledge_each();
   void close_ends();
+  /// Stops the deliveries, settles them at the source, and closes both ends. on_both_closed()
+  /// follows within a few seconds. Requires: the phase is `running` or `closing`.
+  void begin_drain(Millis now);
+  bool is_ending() const { return phase_ == Phase::draining || phase_ == Phase::leaving; }
 
   Phase phase_{Phase::idle};
   Millis now_{0};
@@ -135,10 +148,12 @@ class Engine {
   class Side;
 
   void disconnect(End end);
+  void continue_drain();
   Side& side(End end) const { return *sides_[static_cast<std::size_t>(end)]; }
 
   EngineHost& engine_host_;
   std::array<std::unique_ptr<Side>, 2> sides_;
+  std::optional<std::string> consumer_tag_;
 };
 
 }  // namespace warren::shovel

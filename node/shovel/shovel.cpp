@@ -41,29 +41,25 @@ void Shovel::on_end(End end, const std::string& why) {
 
 /// Atomic commits repeat nothing, and a destination that blocks publishing will not answer soon.
 void Shovel::drain(Millis now) {
-  if (std::exchange(is_draining_, true)) return;
-  now_ = now;
-  deadline_ = now + kDrainMs;
-  if (phase_ == Phase::closing) return;
-  if (phase_ != Phase::running || batches_ || blocked_) return end_drain();
-  if (definition_.ack_mode != AckMode::no_ack) endpoint(End::source)->stop_consuming();
-  settle();
-}
-
-void Shovel::end_drain() {
-  is_draining_ = false;
-  stop();
-  host_.drained();
+  if (is_ending()) return;
+  const bool awaits_confirms = phase_ == Phase::running && !batches_ && !blocked_;
+  if (!awaits_confirms && phase_ != Phase::closing) {
+    stop();
+    return host_.drained();
+  }
+  if (awaits_confirms && speaks_amqp10(End::source) && definition_.ack_mode != AckMode::no_ack)
+    endpoint(End::source)->stop_consuming();
+  begin_drain(now);
 }
 
 void Shovel::on_both_closed() {
-  if (is_draining_) return end_drain();
-  phase_ = Phase::idle;
-  host_.finished();
+  const bool has_drained = is_ending();
+  stop();
+  has_drained ? host_.drained() : host_.finished();
 }
 
 void Shovel::fail(End end, const std::string& why) {
-  if (is_draining_) return end_drain();
+  if (is_ending()) return on_both_closed();
   const std::string reason = fmt::format("{} {}: {}", end == End::source ? "source" : "destination",
                                          uri_of(end).shown, why);
   const End connecting = is_reached(End::destination) ? End::destination : End::source;
@@ -88,15 +84,13 @@ void Shovel::enter(Status::State state, std::string reason) {
 }
 
 void Shovel::tick() {
-  if (is_draining_) return now_ >= deadline_ ? end_drain() : settle();
   if (phase_ != Phase::running) return;
   return_refused();
   if (phase_ != Phase::running) return;
   settle();
-  // A session of this node delays the confirm of a message that one of several queues refuses.
-  if (phase_ == Phase::running && !left_ && !batches_ && !stream_ && !speaks_amqp10(End::source) &&
-      uri_of(End::destination).is_here() && !definition_.destination.queue)
-    acknowledge_each();
+  // A session of this node delays the confirm of a message that a queue refuses.
+  if (phase_ == Phase::running && !left_ && !batches_ && uri_of(End::destination).is_here())
+    acknowledge_confirmed();
   look_for_end();
 }
 

@@ -135,6 +135,8 @@ class Shovel final : public Engine {
   Result<void> publish(const Incoming& message);
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override;
   void acknowledge(std::size_t most);
+  void acknowledge_confirmed() override;
+  bool can_requeue() const override { return !stream_; }
   void settle() override;
   void commit_next();
   void on_committed();
@@ -146,8 +148,6 @@ class Shovel final : public Engine {
   void read_refused_again();
   void look_for_end();
   void finish();
-  void settle_last();
-  void end_drain();
 
   ShovelHost& host_;
   const Definition definition_;
@@ -163,7 +163,6 @@ class Shovel final : public Engine {
   std::vector<std::uint64_t> surplus_;  ///< deliveries beyond `left_`; at most `prefetch_`
   std::optional<MoveBatches> batches_;  ///< set while atomic commits are used
   std::uint64_t unconfirmed_moves_{0};
-  bool is_draining_{false};               ///< until `deadline_` at most
   std::optional<StreamProgress> stream_;  ///< set if the source is a stream
   Status status_;
 };

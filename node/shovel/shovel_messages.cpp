@@ -48,12 +48,12 @@ Result<void> Shovel::publish(const Incoming& message) {
 
 void Shovel::on_delivery(const Incoming& message) {
   // An ignored delivery would be acknowledged together with later ones, and so be lost.
-  if (phase_ != Phase::running && phase_ != Phase::closing)
+  if (phase_ != Phase::running && phase_ != Phase::closing && !is_ending())
     return fail(End::source, "it delivered a message that was not asked for");
   const Endpoint* to = endpoint(End::destination);
   if (to == nullptr || !to->running()) return;  // both ends are being closed
   // No later delivery is acknowledged, so this one returns to the source.
-  if (is_draining_ && definition_.ack_mode != AckMode::no_ack) return;
+  if (is_ending() && definition_.ack_mode != AckMode::no_ack) return;
   delivered_at_ = now_;
   if (!stream_ || follows_place(message)) forward(message);
 }
@@ -118,13 +118,18 @@ void Shovel::acknowledge(std::size_t most) {
   endpoint(End::source)->acknowledge(*tag);
 }
 
+/// The place in a stream and the count of `src-delete-after` cannot pass an unconfirmed message.
+void Shovel::acknowledge_confirmed() {
+  acknowledge(std::numeric_limits<std::size_t>::max());
+  if (!stream_ && !left_ && !speaks_amqp10(End::source)) acknowledge_each();
+}
+
 /// The source sends another message for each acknowledgement. The final messages are therefore
 /// acknowledged only when the destination has them all, so that the shovel takes no message that
 /// should stay in the source. That would stall a queue with message groups. AMQP 1.0 does not need
 /// it, because its link can get less credit.
 void Shovel::settle() {
   if (phase_ != Phase::running) return;
-  if (is_draining_) return settle_last();
   if (batches_) return left_ == 0U ? finish() : commit_next();
   // The shovel stops at a message that is too large only when the earlier ones have arrived.
   // Otherwise each new attempt would send them again.
@@ -139,13 +144,6 @@ void Shovel::settle() {
   if (*left_ <= unsettled_.accepted()) return finish();
   if (source_awaits_acks_ || speaks_amqp10(End::source)) return acknowledge(*left_);
   if (*left_ > prefetch_) acknowledge(*left_ - prefetch_);
-}
-
-/// Confirmed messages behind a refused one can be acknowledged only after that one is requeued.
-void Shovel::settle_last() {
-  if (unsettled_.sent() == 0 && !stream_) requeue_refused();
-  if (unsettled_.has_overtaken()) acknowledge_each();
-  unsettled_.sent() == 0 ? finish() : acknowledge(std::numeric_limits<std::size_t>::max());
 }
 
 /// A commit frees the prefetch window, so the final messages wait for each other as in settle(),
@@ -208,7 +206,7 @@ void Shovel::switch_to_confirms() {
     if (left_ == waiting.size()) {
       if (client(End::source).calling()) return fail(End::source, "it has not answered in time");
       source_awaits_acks_ = true;
-      begin_consuming(consumer(), [](std::string_view) {});
+      begin_consuming(consumer(), {});
     }
     for (std::size_t i = 0; i < waiting.size() && phase_ == Phase::running; ++i)
       on_delivery(waiting.at(i));
@@ -258,7 +256,7 @@ void Shovel::look_for_end() {
   client(End::source)
       .call<amqp::QueueDeclareOk>(look,
                                   [this, since, ends_when_empty](const amqp::QueueDeclareOk& ok) {
-                                    if (delivered_at_ != since || unsettled_.sent() > 0) return;
+                                    if (is_ending() || delivered_at_ != since || unsettled_.sent() > 0) return;
                                     if (ok.message_count == 0 && ends_when_empty) return finish();
                                     if (ok.message_count > 0 && unsettled_.accepted() > 0)
                                       source_awaits_acks_ = true;

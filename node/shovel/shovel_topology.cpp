@@ -119,7 +119,7 @@ void Shovel::consume(std::string queue, std::uint32_t messages) {
   };
   select_mode([this, run] {
     if (definition_.source.address) return amqp10_end(End::source)->attach(prefetch_, run);
-    begin_consuming(consumer(), [run](std::string_view) { run(); });
+    begin_consuming(consumer(), run);
   });
 }
 
