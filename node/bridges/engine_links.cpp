@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "node/clients/link_publishes.h"
 #include "node/net/socket_session.h"
 
 namespace warren::server {
@@ -28,7 +29,10 @@ class EngineLinks::Port final : public LinkUser {
   const char* cause() const override { return links_.cause_; }
   const char* noun() const override { return links_.noun_; }
   bool repeats_refused() const override { return end_ == shovel::End::destination; }
-  void on_partial_refusals(std::uint64_t count) override { links_.partial_refusals_ += count; }
+  void exchange_state(broker::LinkPublishes& publishes) override {
+    publishes.keeps_refused = links_.engine_->keeps_refused();
+    links_.kept_refusals_ += std::exchange(publishes.refusals, 0);
+  }
 
   std::shared_ptr<ShovelLink> link;
 
@@ -63,6 +67,11 @@ void EngineLinks::disconnect(shovel::End end) {
 broker::TransactionCommit* EngineLinks::transaction(shovel::End end) const {
   const auto& link = ports_[static_cast<std::size_t>(end)]->link;
   return link ? link->transaction() : nullptr;
+}
+
+broker::LinkPublishes* EngineLinks::publishes() const {
+  const auto& link = ports_[static_cast<std::size_t>(shovel::End::destination)]->link;
+  return link ? link->publishes() : nullptr;
 }
 
 void EngineLinks::flush() {

@@ -28,8 +28,10 @@ class EngineLinks {
   void flush();
   /// As ShovelLink::transaction().
   broker::TransactionCommit* transaction(shovel::End end) const;
+  /// As ShovelLink::publishes(), for the destination.
+  broker::LinkPublishes* publishes() const;
   /// The refusals of which the engine has not heard; see LinkUser::repeats_refused().
-  std::uint64_t partial_refusals() const { return partial_refusals_; }
+  std::uint64_t kept_refusals() const { return kept_refusals_; }
   /// Gives a tick to both connections and to the engine.
   void tick(shovel::Engine& engine);
 
@@ -40,7 +42,7 @@ class EngineLinks {
   const char* const cause_;
   const char* const noun_;
   shovel::Engine* engine_{nullptr};
-  std::uint64_t partial_refusals_{0};
+  std::uint64_t kept_refusals_{0};
   std::array<std::unique_ptr<Port>, 2> ports_;
 };
 

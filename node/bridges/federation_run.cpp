@@ -159,7 +159,7 @@ boost::json::object FederationRun::row() const {
   row["uri"] = uri.shown;
   row["forwarded"] = current.forwarded;
   row["pending"] = current.pending;
-  row["refused"] = current.refused + links_.partial_refusals();
+  row["refused"] = current.refused + links_.kept_refusals();
   if (!current.warning.empty())
     row["warning"] = current.warning;
   else if (current.blocked)

@@ -5,6 +5,8 @@
 #include <array>
 #include <utility>
 
+#include "node/clients/link_publishes.h"
+
 namespace warren::server {
 
 namespace {
@@ -84,10 +86,9 @@ void LocalLink::step() {
 
 bool LocalLink::to_session() {
   broker::Protocol& connection = *session_;
-  if (user_->repeats_refused()) {
-    const auto [bytes, refusals] = connection.keep_refused_copies(1);
-    user_->on_partial_refusals(refusals);
-    if (bytes >= kRefusedCopyBytesMax) return false;
+  if (broker::LinkPublishes* state = user_->repeats_refused() ? publishes() : nullptr) {
+    user_->exchange_state(*state);
+    if (state->kept_bytes >= kRefusedCopyBytesMax) return false;
   }
   if (connection.paused() || session_->output().size() > connection.output_max()) return false;
   amqp::Output* output = user_->output();

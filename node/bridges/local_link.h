@@ -23,6 +23,7 @@ class LocalLink final : public ShovelLink,
   void receive() override { want_step(); }
   void tick() override;
   broker::TransactionCommit* transaction() override { return session_->transaction_of(1); }
+  broker::LinkPublishes* publishes() override { return session_->link_publishes(1); }
   void close() override;
   void want_write() override { want_step(); }
   void want_read() override { want_step(); }

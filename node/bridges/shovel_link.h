@@ -11,7 +11,8 @@
 
 namespace warren::broker {
 class TransactionCommit;
-}
+struct LinkPublishes;
+}  // namespace warren::broker
 
 namespace warren::server {
 
@@ -33,10 +34,10 @@ class LinkUser {
   virtual const char* cause() const = 0;
   /// The user's name in the log.
   virtual const char* noun() const = 0;
-  /// Whether the user repeats each message for which it gets a nack. A session of this node then
-  /// repeats a message itself if only some of its queues have refused it, and reports the refusals.
+  /// Whether the user publishes as a shovel or a federation link. A session of this node then
+  /// repeats the refused messages itself, and calls exchange_state() before each input.
   virtual bool repeats_refused() const { return false; }
-  virtual void on_partial_refusals(std::uint64_t /*count*/) {}
+  virtual void exchange_state(broker::LinkPublishes& /*publishes*/) {}
 };
 
 /// Owner: the loop's thread. Only tick() may call the user synchronously.
@@ -50,6 +51,8 @@ class ShovelLink {
   virtual void tick() = 0;
   /// The transaction of the user's channel. Null unless the link leads to this node.
   virtual broker::TransactionCommit* transaction() { return nullptr; }
+  /// The same for its publishes.
+  virtual broker::LinkPublishes* publishes() { return nullptr; }
   /// Sends whatever can be sent without waiting, and closes. The user gets no more callbacks and
   /// may be destroyed.
   virtual void close() = 0;

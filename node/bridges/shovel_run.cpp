@@ -286,7 +286,7 @@ json::object ShovelRun::row() const {
     row["warning"] = warning;
   row["forwarded"] = status.forwarded;
   row["pending"] = status.pending;
-  row["refused"] = status.refused + links_.partial_refusals();
+  row["refused"] = status.refused + links_.kept_refusals();
   if (status.is_atomic) row["atomic"] = true;
   if (status.remaining) row["remaining"] = *status.remaining;
   return row;

@@ -16,6 +16,7 @@
 namespace warren::broker {
 
 class TransactionCommit;
+struct LinkPublishes;
 
 /// The socket's side of the interface. Owner: the protocol's thread.
 class SessionDriver {
@@ -73,13 +74,9 @@ class Protocol {
 
   /// For a shovel within this node. Null if that channel is not open.
   virtual TransactionCommit* transaction_of(std::uint16_t /*channel*/) { return nullptr; }
-  struct KeptCopies {
-    std::size_t bytes{0};
-    std::uint64_t refusals{0};  ///< since the last call
-  };
-  /// For a shovel or a federation link within this node. From now on, the channel sends no nack for
-  /// a message that one of its queues has taken, but keeps it until the others have taken it too.
-  virtual KeptCopies keep_refused_copies(std::uint16_t /*channel*/) { return {}; }
+  /// For a shovel or a federation link within this node. From now on, the channel keeps a refused
+  /// message unconfirmed until its queues have taken it. Null if that channel is not open.
+  virtual LinkPublishes* link_publishes(std::uint16_t /*channel*/) { return nullptr; }
 
   struct BodyWindow {
     std::span<char> body;  ///< where the next body bytes go; empty if there is no window

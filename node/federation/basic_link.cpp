@@ -5,15 +5,13 @@
 #include <limits>
 #include <utility>
 
+#include "base/bound.h"
 #include "node/message/frame_fit.h"
 
 namespace warren::federation {
 
 namespace {
 
-constexpr std::size_t kRetainedBytesMax = 16 << 20;  // Beyond it, the upstream is not read.
-constexpr Millis kRequeuePause = 1'000;
-constexpr Millis kRetainWhilePaused = 60'000;
 constexpr Millis kCleanUpTime = 6'000;
 
 shovel::Uri uri_of_own_vhost(const std::string& vhost) {
@@ -42,10 +40,7 @@ void BasicLink::before_disconnect(shovel::Endpoint& endpoint) {
 
 void BasicLink::leave() {
   Engine::leave();
-  retained_ = {};
-  retained_from_ = 0;
   holds_acknowledgements_ = false;
-  accepted_tags_.clear();
 }
 
 std::unique_ptr<shovel::Endpoint> BasicLink::make_endpoint(End end,
@@ -77,7 +72,10 @@ void BasicLink::fail(End end, const std::string& why) {
   std::string reason = at_upstream ? fmt::format("upstream {}: {}", uri().shown, why)
                                    : fmt::format("downstream: {}", why);
   // Confirms that came together with the failure would otherwise lead to duplicates.
-  if (!at_upstream) acknowledge_confirmed();
+  if (!at_upstream) {
+    acknowledge_confirmed();
+    acknowledge_each();
+  }
   leave();
   const bool is_cleaning = phase_ == Phase::cleaning;
   const bool seeks_upstream = is_cleaning ? cleans_up_ : phase_ == Phase::connecting && at_upstream;
@@ -101,7 +99,7 @@ bool BasicLink::expects_answers(End end) const {
 }
 
 void BasicLink::tick() {
-  if (phase_ == Phase::running || phase_ == Phase::preparing) retry_refused();
+  if (phase_ == Phase::running || phase_ == Phase::preparing) requeue_refused();
   if (phase_ == Phase::cleaning && now_ >= deadline_) {
     if (cleans_up_) clean_up_problem_ = fmt::format("upstream {}: no answer came", uri().shown);
     leave();
@@ -115,7 +113,13 @@ bool BasicLink::reads(End end) const {
   if (end == End::downstream || !consuming()) return true;
   // With confirms, the prefetch stops the deliveries, and the upstream's answers are still needed.
   if (blocked_ && upstream_.ack_mode != AckMode::on_confirm) return false;
-  return !destination_is_full() && retained_.bytes() < kRetainedBytesMax;
+  return !destination_is_full();
+}
+
+/// A paused link that makes no progress leaves the messages to the upstream's other consumers.
+bool BasicLink::keeps_refused() const {
+  static constexpr Bound<Millis> kPausedPatienceMs{"patience of a paused link", 60'000, 1'000};
+  return Engine::keeps_refused() && (consuming() || now_ - accepted_at_ < kPausedPatienceMs);
 }
 
 bool BasicLink::is_free(End end) const {
@@ -156,42 +160,17 @@ void BasicLink::on_delivery(const shovel::Incoming& message) {
   if (!to->too_large().empty()) return fail(End::downstream, to->too_large());
   ++published_;
   ++status_.forwarded;
-  if (retained_from_ != 0)
-    return retained_.add(published_,
-                         {message.tag, std::string(message.routing_key),
-                          std::string(stamp_->properties()), std::string(message.body)});
   if (acknowledges) unsettled_.add(message.tag);
   if (upstream_.ack_mode == AckMode::on_publish) unsettled_.settle(published_, false, true);
 }
 
 void BasicLink::on_confirm(std::uint64_t number, bool multiple, bool accepted) {
-  if (number == 0 || number > published_ || upstream_.ack_mode != AckMode::on_confirm)
+  if (upstream_.ack_mode != AckMode::on_confirm || !unsettled_.settle(number, multiple, accepted))
     return fail(End::downstream, "it confirmed a message that it was not sent");
-  if (!accepted) ++status_.refused;
-  if (!accepted && retained_from_ == 0) {
-    retained_from_ = published_ + 1;
+  if (accepted)
     accepted_at_ = now_;
-  }
-  if (retained_from_ == 0 || number < retained_from_) {
-    unsettled_.settle(number, multiple, accepted);
-    return;
-  }
-  if (multiple) unsettled_.settle(retained_from_ - 1, true, accepted);
-  for (const std::uint64_t tag : retained_.settle(number, multiple, accepted)) {
-    accepted_tags_.push_back(tag);
-    accepted_at_ = now_;
-  }
-}
-
-void BasicLink::retry_refused() {
-  if (retained_from_ == 0 || now_ - requeued_at_ < kRequeuePause) return;
-  requeued_at_ = now_;
-  // The link has no copies of these messages, so they return to the upstream once.
-  requeue_refused();
-  retained_.allow_attempt();
-  // A paused link that makes no progress leaves the messages to the upstream's other consumers.
-  if (consuming() || now_ - accepted_at_ < kRetainWhilePaused) return;
-  for (const auto& message : retained_.take_refused()) client(End::upstream).requeue(message.tag);
+  else
+    ++status_.refused;
 }
 
 void BasicLink::hold_acknowledgements(bool holds) {
@@ -199,22 +178,14 @@ void BasicLink::hold_acknowledgements(bool holds) {
 }
 
 void BasicLink::acknowledge_confirmed() {
-  if (unsettled_.has_overtaken()) acknowledge_each();
   if (const auto tag = unsettled_.take_accepted(std::numeric_limits<std::size_t>::max()))
     client(End::upstream).acknowledge(*tag);
-  for (const std::uint64_t tag : std::exchange(accepted_tags_, {}))
-    client(End::upstream).send(amqp::BasicAck{tag, false});
+  if (unsettled_.has_overtaken() || is_ending()) acknowledge_each();
 }
 
 void BasicLink::settle() {
   go_on();
   if (!holds_acknowledgements_) acknowledge_confirmed();
-  if (phase_ == Phase::running || phase_ == Phase::preparing)
-    for (Retained::Message& message : retained_.take_due()) {
-      client(End::downstream)
-          .publish(destination_of(message.routing_key), message.properties, message.body, {});
-      retained_.add(++published_, std::move(message));
-    }
   if (phase_ != Phase::finished) return;
   phase_ = Phase::idle;
   host_.finished(std::exchange(clean_up_problem_, {}));
@@ -247,6 +218,7 @@ void BasicLink::on_both_closed() {
 
 void BasicLink::run(std::string warning) {
   phase_ = Phase::running;
+  accepted_at_ = now_;
   enter(LinkStatus::State::running, {}, std::move(warning));
 }
 
@@ -261,7 +233,7 @@ void BasicLink::enter(LinkStatus::State state, std::string reason, std::string w
 LinkStatus BasicLink::status() const {
   LinkStatus out = status_;
   out.blocked = blocked_;
-  out.pending = unsettled_.sent() + retained_.sent();
+  out.pending = unsettled_.sent();
   return out;
 }
 

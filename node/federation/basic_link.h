@@ -1,17 +1,15 @@
 #pragma once
 // The common part of exchange links and queue links, on the engine of node/shovel: the way of a
-// message with its acknowledgement, refused messages, and the orderly end. Pure.
+// message with its acknowledgement, failures, and the clean-up. Pure.
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "node/federation/hop_stamp.h"
 #include "node/federation/link.h"
-#include "node/federation/retained.h"
 
 namespace warren::federation {
 
@@ -23,6 +21,7 @@ class BasicLink : public Link {
 
   void finish(bool clean_up, Millis now) final;
   bool reads(End end) const final;
+  bool keeps_refused() const final;
   LinkStatus status() const final;
 
  protected:
@@ -72,20 +71,13 @@ class BasicLink : public Link {
   void before_disconnect(shovel::Endpoint& endpoint) final;
   void leave() final;
 
-  void retry_refused();
   void acknowledge_confirmed() final;
   void enter(LinkStatus::State state, std::string reason, std::string warning);
 
   LinkHost& host_;
-  Millis requeued_at_{0};  ///< when refused messages were last requeued
+  Millis accepted_at_{0};  ///< when the downstream last accepted a message
   bool cleans_up_{false};
   std::string clean_up_problem_;
-  /// After the first refusal, later publishes are tracked here. The tags in `unsettled_` are all
-  /// lower, so its acknowledgements never cover these messages.
-  Retained retained_;
-  std::uint64_t retained_from_{0};            ///< the first such sequence number; 0 = none
-  Millis accepted_at_{0};                     ///< when the downstream last accepted such a message
-  std::vector<std::uint64_t> accepted_tags_;  ///< of such messages, until they are acknowledged
   bool holds_acknowledgements_{false};
   LinkStatus status_;
 };

@@ -6,6 +6,7 @@
 #include "cluster/metadata/remainder.h"
 #include "node/queues/handover/homed_queue.h"
 #include "node/queues/queue/alteration/redefinition.h"
+#include "node/queues/queue/once/link_source.h"
 #include "node/queues/queue/queue.h"
 
 namespace warren::broker {
@@ -70,7 +71,8 @@ bool Queues::is_standby() const { return links_.owner.site_role() == metadata::S
 bool Queues::refuses_client(const PublishBatch& batch, std::span<const RecordRef> records) const {
   if (links_.owner.site_role() == metadata::SiteRole::primary) [[likely]]
     return false;
-  if (batch.terms && batch.terms->transfer) return false;
+  if (batch.terms && batch.terms->transfer && !is_link_source(batch.terms->transfer->source))
+    return false;
   return std::ranges::any_of(records, [&batch](const RecordRef& record) {
     const MessageView message(batch.block->data() + record.offset);
     return (message.flags() & (kDeadLettered | kHasSource)) == 0;

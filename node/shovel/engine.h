@@ -56,6 +56,9 @@ class Engine {
   amqp::Output* output(End end);
   /// Whether the host should read from this end. False while the other end cannot accept more.
   virtual bool reads(End end) const = 0;
+  /// Whether a session of this node should keep a message that all its queues have refused, and
+  /// try it again. Otherwise the session sends a nack, and the message returns to the source.
+  virtual bool keeps_refused() const { return !is_ending(); }
   /// The URI that is in use, or that was tried last.
   const Uri& uri_of(End end) const;
 

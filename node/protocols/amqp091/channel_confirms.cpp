@@ -8,7 +8,7 @@ namespace warren::broker {
 
 void ChannelConfirms::settled(PublishBatch& batch) {
   if (batch.first_seq == 0) return;
-  if (copies_ && !batch.rejected.empty()) copies_->take(batch);
+  if (copies_) copies_->take(batch);
   confirms_.note_settled(batch);
   channel_.want_flush();
 }
@@ -55,9 +55,10 @@ void ChannelConfirms::flush() {
   send_run();
   // Batches behind a waiting batch get single acks.
   confirms_.answer_settled([this](const PublishBatch& batch) { answer_each(batch); });
-  if (has_kept)
-    for (const std::uint64_t seq : copies_->advance())
-      out.method(channel_.number(), amqp::BasicAck{seq, false});
+  if (!has_kept) return;
+  for (const auto& [seq, is_taken] : copies_->advance())
+    is_taken ? out.method(channel_.number(), amqp::BasicAck{seq, false})
+             : out.method(channel_.number(), amqp::BasicNack{seq, false, false});
 }
 
 void ChannelConfirms::answer_each(const PublishBatch& batch) {

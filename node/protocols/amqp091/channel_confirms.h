@@ -20,7 +20,11 @@ class ChannelConfirms {
   bool on() const { return on_; }
 
   /// Registers a batch that is being sent to its queues. settled() follows.
-  void await(const PublishBatchRef& batch) { confirms_.await(batch); }
+  void await(const PublishBatchRef& batch) {
+    if (copies_) [[unlikely]]
+      copies_->number(*batch);
+    confirms_.await(batch);
+  }
   void settled(PublishBatch& batch);
   /// Sends what is due.
   void flush();

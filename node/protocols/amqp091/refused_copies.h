@@ -1,43 +1,54 @@
 #pragma once
-// The messages of a shovel or a federation link that some of their queues have taken and others
-// have refused. A nack would make the publisher repeat such a message for all its queues. The
-// channel therefore keeps it unconfirmed, and offers it again only to the queues that lack it.
+// The messages of a shovel or a federation link that a queue has refused. A nack would make the
+// link repeat such a message for all its queues, and would count against the delivery limit of its
+// source. The channel therefore keeps it unconfirmed, and offers it again, as the same transfer, to
+// the queues that lack it.
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <utility>
+#include <optional>
 #include <vector>
 
 #include "node/protocols/amqp091/channel_calls.h"
+#include "node/protocols/amqp091/link_numbers.h"
 
 namespace warren::broker {
 
 /// Owner: the channel's confirms. A message is named by its publish sequence number.
 class RefusedCopies final : private Publisher {
  public:
-  explicit RefusedCopies(ChannelCalls& channel) : channel_(channel) {}
+  struct Answer {
+    std::uint64_t sequence;
+    bool is_taken;  ///< by at least one queue
+  };
+
+  explicit RefusedCopies(ChannelCalls& channel)
+      : channel_(channel), numbers_(channel.broker(), link_) {}
   ~RefusedCopies() override;
   RefusedCopies(const RefusedCopies&) = delete;
   RefusedCopies& operator=(const RefusedCopies&) = delete;
 
-  /// Keeps the messages of a settled batch that were refused in part, and removes their refusals.
+  /// Call before a batch goes to its queues.
+  void number(PublishBatch& batch);
+  /// Keeps the refused messages of a settled batch, and removes their refusals.
   void take(PublishBatch& batch);
-  /// Makes the attempts that are due. Returns the messages that no queue lacks any more.
-  std::vector<std::uint64_t> advance();
+  /// Makes the attempts that are due. Returns the messages that are not kept any more.
+  std::vector<Answer> advance();
 
   bool empty() const { return kept_.empty(); }
   bool keeps(std::uint64_t sequence) const { return kept_.contains(sequence); }
-  std::size_t bytes() const { return bytes_; }
-  /// The number of refusals since the last call.
-  std::uint64_t take_refusals() { return std::exchange(refusals_, 0); }
+  LinkPublishes& link() { return link_; }
 
  private:
   struct Kept {
     BlockRef block;  ///< one record
     PublisherTraits traits;
+    std::optional<Transfer> transfer;
     std::size_t lacking;  ///< the number of lanes that have it
+    bool is_taken;
+    bool is_in_doubt;  ///< a queue may have stored it, and lost the answer
   };
   /// The messages that one queue lacks. Each accepted round of attempts doubles the next one, so a
   /// full queue gets one message a second, and a queue that has room again soon gets them all.
@@ -48,20 +59,24 @@ class RefusedCopies final : private Publisher {
     Millis paused_until{0};
     bool was_full{false};
   };
-  using Lacking = std::map<metadata::QueueUid, RefusalReason>;
 
   void on_settled(PublishBatch& /*batch*/) override { channel_.want_flush(); }
-  /// Empty unless another queue has taken the message.
-  Lacking lacking_queues(const MessageView& message, const std::vector<Refusal>& refusals) const;
-  void end_round(Lane& lane, std::vector<std::uint64_t>& finished);
+  /// The result is empty for the default exchange.
+  std::optional<std::vector<metadata::QueueUid>> current_route(const MessageView& message) const;
+  bool has_another_route(const Kept& kept, metadata::QueueUid queue) const;
+  void keep(const PublishBatch& batch, const MessageView& message,
+            const std::vector<Refusal>& refusals);
+  void end_round(Lane& lane);
   void begin_round(Lane& lane, QueueEndpoint& queue);
-  void leave_lane(std::uint64_t sequence, std::vector<std::uint64_t>& finished);
+  void give_up_untaken();
+  void leave_lane(std::uint64_t sequence, bool has_arrived);
 
   ChannelCalls& channel_;
+  LinkPublishes link_;
+  LinkNumbers numbers_;
   std::map<std::uint64_t, Kept> kept_;
   std::map<metadata::QueueUid, Lane> lanes_;
-  std::size_t bytes_{0};
-  std::uint64_t refusals_{0};
+  std::vector<Answer> answers_;
 };
 
 }  // namespace warren::broker

@@ -77,11 +77,9 @@ TransactionCommit* Session::transaction_of(std::uint16_t number) {
   return found != nullptr ? &found->commit() : nullptr;
 }
 
-Protocol::KeptCopies Session::keep_refused_copies(std::uint16_t number) {
+LinkPublishes* Session::link_publishes(std::uint16_t number) {
   auto* found = static_cast<Channel*>(connection_.channel(number));
-  if (found == nullptr) return {};
-  RefusedCopies& copies = found->confirms().refused_copies();
-  return {copies.bytes(), copies.take_refusals()};
+  return found != nullptr ? &found->confirms().refused_copies().link() : nullptr;
 }
 
 std::optional<ChannelInfo> Session::channel(std::uint16_t number) const {

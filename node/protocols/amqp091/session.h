@@ -45,7 +45,7 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
   void tick() override;
   void disconnected(const std::string& why) override;
   TransactionCommit* transaction_of(std::uint16_t number) override;
-  KeptCopies keep_refused_copies(std::uint16_t number) override;
+  LinkPublishes* link_publishes(std::uint16_t number) override;
   BodyWindow body_window() override;
   bool held_in_message() const override;
   bool peer_gone() override;

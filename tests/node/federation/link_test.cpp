@@ -285,28 +285,21 @@ TEST_F(ExchangeLinkTest, AcknowledgesConfirmsThatComeWithAFailure) {
   EXPECT_THAT(up().acks, ElementsAre("1+"));
 }
 
-TEST_F(ExchangeLinkTest, ReturnsARefusedMessageOnceAndThenPublishesItsCopy) {
+TEST_F(ExchangeLinkTest, AcknowledgesTheMessagesBehindOneThatTheDownstreamKeeps) {
   start();
-  deliver(1);
+  for (const std::uint64_t tag : {1U, 2U, 3U}) deliver(tag);
+  feed(End::downstream, FakeServer::confirm(2));
+  tick();
+  EXPECT_TRUE(link->keeps_refused());
+  EXPECT_THAT(up().acks, ElementsAre("2"));
+  link->finish(false, now);
+  EXPECT_FALSE(link->keeps_refused());
+  feed(End::downstream, FakeServer::confirm(3));
+  EXPECT_THAT(up().acks, ElementsAre("2", "3"));
   feed(End::downstream, FakeServer::refuse(1));
-  tick(1'000);
-  for (const std::uint64_t number : {2U, 3U, 4U}) {
-    deliver(number);
-    feed(End::downstream, FakeServer::refuse(number));
-  }
-  for (const std::uint64_t number : {5U, 6U, 7U}) {
-    tick(1'000);
-    ASSERT_EQ(down().published.size(), number);
-    feed(End::downstream, FakeServer::refuse(number));
-  }
-  EXPECT_THAT(up().acks, ElementsAre("-1"));
-  tick(1'000);
-  feed(End::downstream, FakeServer::confirm(8));
-  ASSERT_EQ(down().published.size(), 10U);
-  EXPECT_EQ(down().published[9].key + down().published[9].body, "keybody");
-  EXPECT_EQ(down().published[9].properties, down().published[0].properties);
-  feed(End::downstream, FakeServer::confirm(10, true));
-  EXPECT_THAT(up().acks, ElementsAre("-1", "2", "3", "4"));
+  EXPECT_THAT(up().acks, ElementsAre("2", "3", "-1"));
+  EXPECT_EQ(down().published.size(), 3U);
+  EXPECT_EQ(outcome, "");
 }
 
 TEST_F(ExchangeLinkTest, ARestartedLinkIsStarting) {
@@ -462,10 +455,10 @@ TEST_F(QueueLinkTest, AnAutoDeleteQueueAlsoPausesAfterARefusal) {
   deliver(2);
   tick();
   feed(End::downstream, FakeServer::confirm(2));
-  EXPECT_THAT(up().acks, Not(testing::Contains("2")));
+  EXPECT_THAT(up().acks, ElementsAre("-1"));
   down().queues["q"] = 0;
   tick();
-  EXPECT_THAT(up().acks, testing::Contains("2"));
+  EXPECT_THAT(up().acks, ElementsAre("-1", "2+"));
 }
 
 TEST_F(QueueLinkTest, WaitsForAnAlarmOfTheDownstreamToClear) {
@@ -495,12 +488,14 @@ TEST_F(QueueLinkTest, APausedLinkReturnsWhatItCannotDeliver) {
   settings.uris = {*shovel::parse_uri("amqp://one/a?heartbeat=0")};
   start();
   demand(true);
-  for (const std::uint64_t number : {1U, 2U}) {
-    deliver(number);
-    feed(End::downstream, FakeServer::refuse(number));
-  }
+  for (const std::uint64_t tag : {1U, 2U}) deliver(tag);
   demand(false);
-  tick(60'000);
+  tick(59'000);
+  EXPECT_TRUE(link->keeps_refused());
+  tick(1'000);
+  EXPECT_FALSE(link->keeps_refused());
+  feed(End::downstream, FakeServer::refuse(1) + FakeServer::refuse(2));
+  tick();
   EXPECT_THAT(up().acks, ElementsAre("-1", "-2"));
 }
 

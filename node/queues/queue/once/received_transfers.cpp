@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/plumbing/hashes.h"
 #include "base/varint.h"
+#include "node/queues/queue/once/link_source.h"
 
 namespace warren::broker {
 namespace {
@@ -85,6 +87,7 @@ void ReceivedTransfers::add(const codec::TransferReceipt& receipt) {
 }
 
 /// The search begins at a place that depends on the tenure, so it reaches all entries in time.
+/// The sources of links count as deleted, and lie far above those of queues.
 std::vector<metadata::QueueUid> ReceivedTransfers::find_deleted(const Transfer& transfer,
                                                                 const TransferHost& host) const {
   static constexpr Bound<std::size_t> kFewSources{"few sources", 64, 1};
@@ -92,11 +95,13 @@ std::vector<metadata::QueueUid> ReceivedTransfers::find_deleted(const Transfer& 
   const auto& all = *numbers_;
   std::vector<metadata::QueueUid> deleted;
   if (all.size() < kFewSources || all.contains({transfer.source, transfer.tenure})) return deleted;
-  const metadata::QueueUid lowest = all.begin()->first.first, highest = all.rbegin()->first.first;
-  const std::uint64_t scattered = (transfer.tenure ^ transfer.source) * 0x9E3779B97F4A7C15ULL;
-  auto at = all.lower_bound({lowest + (scattered >> 16) % (highest - lowest + 1), 0});
+  const auto links = all.lower_bound({kFirstLinkSource, 0});
+  const auto end = is_link_source(transfer.source) || links == all.begin() ? all.end() : links;
+  const metadata::QueueUid lowest = all.begin()->first.first, highest = std::prev(end)->first.first;
+  const std::uint64_t scattered = split_mix(transfer.tenure ^ transfer.source);
+  auto at = all.lower_bound({lowest + scattered % (highest - lowest + 1), 0});
   for (int n = 0; n < kExamined; ++n) {
-    if (at == all.end()) at = all.begin();
+    if (at == end) at = all.begin();
     const metadata::QueueUid source = at->first.first;
     if (source != transfer.source && host.is_deleted(source)) deleted.push_back(source);
     at = all.lower_bound({source + 1, 0});
