@@ -146,23 +146,20 @@ std::optional<bool> ShovelRun::is_stream(const std::string& queue) const {
 }
 
 /// A shovel keeps its place when its addresses, passwords or other settings change.
-std::optional<shovel::StreamPlace> ShovelRun::stored_place(const std::string& queue) {
+std::optional<shovel::StreamStart> ShovelRun::open_stream(const std::string& queue) {
   const shovel::Definition& definition = shovel_->definition();
   const shovel::DeleteAfter& after = definition.source.delete_after;
   const metadata::QueueDef* source = own_source(queue);
-  return place_.load(fmt::format(
-      "{} {} {} {} {} {} {} {}", shovel_->uri_of(End::source).vhost, queue,
-      source != nullptr ? source->uid : 0, definition.source.consumer_arguments.encode(),
-      static_cast<int>(after.kind), after.count, shovel_->uri_of(End::destination).vhost,
-      place(definition.destination)));
+  const std::string job = fmt::format(
+      "{} {} {} {} {} {} {}", shovel_->uri_of(End::source).vhost, queue,
+      definition.source.consumer_arguments.encode(), static_cast<int>(after.kind), after.count,
+      shovel_->uri_of(End::destination).vhost, place(definition.destination));
+  return place_.open(job, source != nullptr ? source->uid : 0);
 }
 
 void ShovelRun::store_place(bool at_once) {
-  const auto reached = shovel_ && !finished_ ? shovel_->stream_place() : std::nullopt;
-  if (!reached) return;
-  // The stream may have been replaced since the record was loaded.
-  if (shovel_->status().state == State::running) stored_place(shovel_->source_queue());
-  place_.store(*reached, at_once);
+  if (const auto reached = shovel_ && !finished_ ? shovel_->stream_place() : std::nullopt)
+    place_.store(reached, at_once);
 }
 
 void ShovelRun::look_at_unconfirmed_moves() {

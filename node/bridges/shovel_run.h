@@ -48,7 +48,11 @@ class ShovelRun final : private shovel::ShovelHost {
   void attach_deliveries(std::uint64_t first, std::uint64_t last) override;
   shovel::MoveOutcome move_outcome() const override { return *move_outcome_; }
   std::optional<bool> is_stream(const std::string& queue) const override;
-  std::optional<shovel::StreamPlace> stored_place(const std::string& queue) override;
+  std::optional<shovel::StreamStart> open_stream(const std::string& queue) override;
+  void forget_stream() override { place_.end_pass(); }
+  void note_offset(std::optional<std::int64_t> offset) override {
+    place_.note_offset(links_.publishes(), offset, shovel_->stream_place());
+  }
   /// Null unless the source is a queue of this cluster.
   const metadata::QueueDef* own_source(const std::string& queue) const;
   void look_at_unconfirmed_moves();

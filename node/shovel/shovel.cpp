@@ -73,6 +73,7 @@ void Shovel::fail(End end, const std::string& why) {
 
 void Shovel::leave() {
   batches_.reset();
+  awaits_place_.reset();
   Engine::leave();
 }
 
@@ -84,6 +85,7 @@ void Shovel::enter(Status::State state, std::string reason) {
 }
 
 void Shovel::tick() {
+  if (const auto messages = std::exchange(awaits_place_, std::nullopt)) consume(queue_, *messages);
   if (phase_ != Phase::running) return;
   return_refused();
   if (phase_ != Phase::running) return;

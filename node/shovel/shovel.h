@@ -42,10 +42,15 @@ class ShovelHost : public EngineHost {
   virtual MoveOutcome move_outcome() const { return MoveOutcome::not_atomic; }
   /// Whether the source queue is a stream. The result is empty if the host cannot know that.
   virtual std::optional<bool> is_stream(const std::string& /*queue*/) const { return std::nullopt; }
-  /// The last Shovel::stream_place() in that stream that the host has stored.
-  virtual std::optional<StreamPlace> stored_place(const std::string& /*queue*/) {
-    return std::nullopt;
+  /// Returns the last Shovel::stream_place() in that stream that the host has stored. The result is
+  /// empty if the shovel must ask again later.
+  virtual std::optional<StreamStart> open_stream(const std::string& /*queue*/) {
+    return StreamStart{};
   }
+  /// The stream has other messages at the offsets that were moved.
+  virtual void forget_stream() {}
+  /// The next publish awaits a confirm, and has this offset in the source stream.
+  virtual void note_offset(std::optional<std::int64_t> /*offset*/) {}
 };
 
 struct Status {
@@ -122,6 +127,8 @@ class Shovel final : public Engine {
   void declare_own_queue();
   /// Starts consuming from `queue`, which holds `messages` messages.
   void consume(std::string queue, std::uint32_t messages);
+  /// Returns false if the host does not know yet where the source stream continues.
+  bool find_place();
   void select_transactions(std::function<void()> done);
   Consumer consumer() const;
   /// Chooses between confirms and atomic commits.
@@ -163,7 +170,8 @@ class Shovel final : public Engine {
   std::vector<std::uint64_t> surplus_;  ///< deliveries beyond `left_`; at most `prefetch_`
   std::optional<MoveBatches> batches_;  ///< set while atomic commits are used
   std::uint64_t unconfirmed_moves_{0};
-  std::optional<StreamProgress> stream_;  ///< set if the source is a stream
+  std::optional<StreamProgress> stream_;       ///< set if the source is a stream
+  std::optional<std::uint32_t> awaits_place_;  ///< with the `messages` of consume()
   Status status_;
 };
 

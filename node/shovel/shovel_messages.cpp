@@ -62,8 +62,10 @@ bool Shovel::follows_place(const Incoming& message) {
   const StreamProgress::Verdict verdict = stream_->on_delivery(message);
   if (verdict == StreamProgress::Verdict::skip)
     client(End::source).send(amqp::BasicAck{message.tag, false});
-  if (verdict == StreamProgress::Verdict::replaced)
+  if (verdict == StreamProgress::Verdict::replaced) {
+    host_.forget_stream();
     fail(End::source, "the stream has been replaced, and is read from the starting point");
+  }
   return verdict == StreamProgress::Verdict::forward;
 }
 
@@ -98,6 +100,8 @@ void Shovel::forward(const Incoming& message) {
     return;
   }
   unsettled_.add(message.tag);
+  if (stream_ && definition_.ack_mode == AckMode::on_confirm)
+    host_.note_offset(stream_->last_offset());
   if (definition_.ack_mode == AckMode::on_publish) unsettled_.settle(published_, false, true);
 }
 
@@ -254,13 +258,12 @@ void Shovel::look_for_end() {
   look.passive = true;
   const Millis since = delivered_at_ = now_;
   client(End::source)
-      .call<amqp::QueueDeclareOk>(look,
-                                  [this, since, ends_when_empty](const amqp::QueueDeclareOk& ok) {
-                                    if (is_ending() || delivered_at_ != since || unsettled_.sent() > 0) return;
-                                    if (ok.message_count == 0 && ends_when_empty) return finish();
-                                    if (ok.message_count > 0 && unsettled_.accepted() > 0)
-                                      source_awaits_acks_ = true;
-                                  });
+      .call<amqp::QueueDeclareOk>(
+          look, [this, since, ends_when_empty](const amqp::QueueDeclareOk& ok) {
+            if (is_ending() || delivered_at_ != since || unsettled_.sent() > 0) return;
+            if (ok.message_count == 0 && ends_when_empty) return finish();
+            if (ok.message_count > 0 && unsettled_.accepted() > 0) source_awaits_acks_ = true;
+          });
 }
 
 void Shovel::finish() {

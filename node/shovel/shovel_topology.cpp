@@ -93,18 +93,30 @@ Engine::Consumer Shovel::consumer() const {
           definition_.ack_mode == AckMode::no_ack};
 }
 
+bool Shovel::find_place() {
+  const bool has_offset = definition_.source.consumer_arguments.find(kStreamOffsetName) != nullptr;
+  const bool is_stream =
+      !definition_.source.address && host_.is_stream(queue_).value_or(has_offset);
+  const std::optional<StreamStart> start = is_stream ? host_.open_stream(queue_) : std::nullopt;
+  if (!start) {
+    stream_.reset();
+    return !is_stream;
+  }
+  if (!stream_ || stream_->pass() != start->pass) {
+    stream_.emplace(*start);
+    if (start->place && !left_) left_ = start->place->left;
+  }
+  stream_->on_subscribed();
+  return true;
+}
+
 void Shovel::consume(std::string queue, std::uint32_t messages) {
   queue_ = std::move(queue);
   surplus_.clear();
-  const bool has_offset = definition_.source.consumer_arguments.find(kStreamOffsetName) != nullptr;
-  if (definition_.source.address || !host_.is_stream(queue_).value_or(has_offset)) {
-    stream_.reset();
-  } else if (!stream_) {
-    const std::optional<StreamPlace> place = host_.stored_place(queue_);
-    stream_.emplace(place);
-    if (place && !left_) left_ = place->left;
+  if (!find_place()) {
+    awaits_place_ = messages;
+    return;
   }
-  if (stream_) stream_->on_subscribed();
   const DeleteAfter& after = definition_.source.delete_after;
   if (!left_ && after.kind != DeleteAfter::Kind::never)
     left_ = after.kind == DeleteAfter::Kind::count ? after.count : messages;

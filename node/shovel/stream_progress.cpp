@@ -39,6 +39,7 @@ void StreamProgress::resume_in(FieldTable& arguments) const {
 /// A first offset above the place means that the retention has removed that message.
 StreamProgress::Verdict StreamProgress::on_delivery(const Incoming& message) {
   const auto at = stream_place_of(message);
+  last_offset_ = at ? std::optional(at->offset) : std::nullopt;
   if (!at) return Verdict::forward;
   if (!std::exchange(is_checked_, true) && place_ && at->offset <= place_->offset) {
     if (at->offset == place_->offset && at->fingerprint == place_->fingerprint)

@@ -22,6 +22,12 @@ struct StreamPlace {
   bool operator==(const StreamPlace&) const = default;
 };
 
+/// Where a shovel continues in its stream.
+struct StreamStart {
+  std::uint64_t pass{0};  ///< changes when the shovel returns to its starting point
+  std::optional<StreamPlace> place;
+};
+
 /// A subscription begins with the message of the place, which proves that the stream is the same.
 /// Owner: the shovel.
 class StreamProgress {
@@ -32,7 +38,11 @@ class StreamProgress {
     replaced,  ///< the place was that of another stream, and is forgotten
   };
 
-  explicit StreamProgress(std::optional<StreamPlace> place) : place_(place) {}
+  explicit StreamProgress(const StreamStart& start) : pass_(start.pass), place_(start.place) {}
+
+  std::uint64_t pass() const { return pass_; }
+  /// The offset of the message that on_delivery() has just told to forward.
+  std::optional<std::int64_t> last_offset() const { return last_offset_; }
 
   void on_subscribed();
   /// Sets the starting point of the consumer, if there is a place.
@@ -51,7 +61,9 @@ class StreamProgress {
     StreamPlace place;
   };
 
+  std::uint64_t pass_;
   std::optional<StreamPlace> place_;
+  std::optional<std::int64_t> last_offset_;
   std::deque<Delivered> delivered_;  ///< behind the place
   std::set<std::int64_t> arrived_;   ///< offsets behind the place; at most one prefetch
   bool is_checked_{false};

@@ -12,6 +12,7 @@
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/definitions/logout_record.h"
 #include "node/broker/definitions/migration_record.h"
+#include "node/broker/definitions/shovel_place.h"
 #include "node/broker/definitions/standby_record.h"
 
 namespace warren::broker {
@@ -122,7 +123,7 @@ Result<void> check_primary(const metadata::Catalogue& catalogue) {
 }
 
 bool is_local_parameter(std::string_view vhost, std::string_view name) {
-  return vhost.empty() &&
+  return vhost.empty() && !name.starts_with(kShovelPlacePrefix) &&
          (name == "cluster_name" || name == "cluster_tags" || name == "internal_cluster_id" ||
           name == "imported_definition_hash_value" || is_backup_record(name) ||
           is_standby_record(name) || is_migration_record(name) || is_hidden_record(name));

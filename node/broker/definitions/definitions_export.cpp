@@ -16,6 +16,7 @@
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/definitions/logout_record.h"
 #include "node/broker/definitions/migration_record.h"
+#include "node/broker/definitions/shovel_place.h"
 #include "node/broker/definitions/standby_record.h"
 #include "node/broker/policies/classic_delivery_limit.h"
 
@@ -230,8 +231,12 @@ void DefinitionsExport::plan() {
 
 std::vector<json::object> DefinitionsExport::parameters() const {
   std::vector<json::object> out;
-  for (const auto& def : listed_parameters(catalogue_))
-    if (!one_vhost_ || def.vhost == *one_vhost_) out.push_back(to_json(def));
+  for (const auto& def : listed_parameters(catalogue_)) {
+    if (one_vhost_ && def.vhost != *one_vhost_) continue;
+    out.push_back(to_json(def));
+    if (auto place = exported_shovel_place(catalogue_, def))
+      out.back()["stream_place"] = std::move(*place);
+  }
   for (const auto& name : vhosts_)
     if (const auto* vhost = catalogue_.find_vhost(name))
       for (const auto& [policy, def] : vhost->operator_policies)

@@ -87,6 +87,7 @@ class Restore {
   void judge(Queue& queue, const ClusterCatalogue& catalogue) const;
   Result<> refusals() const;
   Result<json::value> import(const json::value& definitions, bool dry_run);
+  Result<> start_shovels();
   Result<> restore_all(backup::InputFile& file, backup::FrameReader& frames);
   Result<> load_messages(backup::InputFile& file, backup::FrameReader& frames);
   static backup::Volume missing_volume(const Queue& queue);
@@ -355,6 +356,21 @@ Result<> Restore::carry_out(backup::InputFile& file, backup::FrameReader& frames
                     done.error().cause);
 }
 
+/// Their places in streams come first, because a shovel starts at once.
+Result<> Restore::start_shovels() {
+  json::array places;
+  for (const json::value& shovel : plan_.shovels)
+    if (const json::value* place = member_in(shovel, "stream_place")) places.push_back(*place);
+  for (const auto& [section, items] :
+       {std::pair("global_parameters", &places), std::pair("parameters", &plan_.shovels)}) {
+    if (items->empty()) continue;
+    json::object document;
+    document[section] = *items;
+    if (const auto imported = import(document, false); !imported) return imported.error();
+  }
+  return {};
+}
+
 Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& frames) {
   progress_.note(resumed_ ? "Continuing an interrupted restore of this backup ..."
                           : fmt::format("Restoring the backup of {} through node {} ...",
@@ -366,11 +382,7 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
   if (auto found = find_targets(*catalogue); !found) return found;
   if (auto loaded = load_messages(file, frames); !loaded) return loaded;
   if (auto loaded = load_mqtt_state(link_, plan_.mqtt_state); !loaded) return loaded;
-  if (!plan_.shovels.empty()) {
-    json::object shovels;
-    shovels["parameters"] = plan_.shovels;
-    if (const auto imported = import(shovels, false); !imported) return imported.error();
-  }
+  if (auto started = start_shovels(); !started) return started;
   const auto stuck = await_departures(link_, *catalogue, forecast_.senders());
   if (!stuck) return stuck.error();
   if (!stuck->empty())

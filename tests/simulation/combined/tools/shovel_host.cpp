@@ -80,7 +80,7 @@ class SimulatedShovel final : private shovel::ShovelHost {
   }
 
   void store_place(bool at_once) {
-    if (const auto reached = shovel_.stream_place()) place_.store(*reached, at_once);
+    if (const auto reached = shovel_.stream_place()) place_.store(reached, at_once);
   }
 
   void carry_bytes() {
@@ -96,6 +96,11 @@ class SimulatedShovel final : private shovel::ShovelHost {
  private:
   std::unique_ptr<ShovelSession>& link_of(shovel::End end) {
     return ends_.at(static_cast<std::size_t>(end));
+  }
+
+  broker::LinkPublishes* destination_publishes() {
+    const auto& link = link_of(shovel::End::destination);
+    return link ? link->session->link_publishes(1) : nullptr;
   }
 
   const metadata::QueueDef* find_queue(const std::string& name) const {
@@ -120,6 +125,8 @@ class SimulatedShovel final : private shovel::ShovelHost {
       shovel_.connected(end, now);
       return wake_();
     }
+    if (auto* publishes = end == shovel::End::destination ? destination_publishes() : nullptr)
+      publishes->keeps_refused = shovel_.keeps_refused();
     link.feed(shovel_.output(end), now);
     if (!shovel_.reads(end)) return;
     const std::string bytes = take_output(link.session->output());
@@ -174,8 +181,13 @@ class SimulatedShovel final : private shovel::ShovelHost {
     const auto* def = find_queue(queue);
     return def != nullptr ? std::optional(def->type == metadata::QueueType::stream) : std::nullopt;
   }
-  std::optional<shovel::StreamPlace> stored_place(const std::string& queue) override {
-    return place_.load(queue);
+  std::optional<shovel::StreamStart> open_stream(const std::string& queue) override {
+    const auto* def = find_queue(queue);
+    return place_.open(queue, def != nullptr ? def->uid : 0);
+  }
+  void forget_stream() override { place_.end_pass(); }
+  void note_offset(std::optional<std::int64_t> offset) override {
+    place_.note_offset(destination_publishes(), offset, shovel_.stream_place());
   }
 
   whole_nodes::App& app_;

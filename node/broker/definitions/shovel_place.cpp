@@ -1,0 +1,31 @@
+#include "node/broker/definitions/shovel_place.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/json_text.h"
+#include "base/plumbing/hashes.h"
+#include "base/plumbing/json_reader.h"
+#include "node/shovel/definition.h"
+
+namespace warren::broker {
+
+std::string shovel_place_name(const metadata::ParameterDef& shovel) {
+  return fmt::format("{}{:016x}", kShovelPlacePrefix,
+                     fnv1a_64(shovel.name, split_mix(fnv1a_64(shovel.vhost))));
+}
+
+std::optional<boost::json::object> exported_shovel_place(const metadata::Catalogue& catalogue,
+                                                         const metadata::ParameterDef& parameter) {
+  if (parameter.component != shovel::kComponent) return std::nullopt;
+  const auto* record = find_global_parameter(catalogue, shovel_place_name(parameter));
+  if (record == nullptr) return std::nullopt;
+  const boost::json::value stored = parsed_json(record->value);
+  if (member_in(stored, "offset") == nullptr) return std::nullopt;
+  boost::json::object place = stored.get_object();
+  place.erase("pass");
+  return boost::json::object{{"name", record->name}, {"value", std::move(place)}};
+}
+
+}  // namespace warren::broker

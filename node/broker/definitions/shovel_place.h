@@ -1,0 +1,23 @@
+#pragma once
+// The hidden global parameter with the place of a dynamic shovel in its source stream.
+// node/bridges writes it. Backups and standby clusters have it too. Pure.
+
+#include <boost/json/object.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cluster/metadata/catalogue.h"
+
+namespace warren::broker {
+
+inline constexpr std::string_view kShovelPlacePrefix = "warren_state_shovel_";
+
+std::string shovel_place_name(const metadata::ParameterDef& shovel);
+
+/// Returns the record as an exported global parameter, with the fields that hold in any cluster.
+/// The result is empty unless `parameter` is a shovel that has a place.
+std::optional<boost::json::object> exported_shovel_place(const metadata::Catalogue& catalogue,
+                                                         const metadata::ParameterDef& parameter);
+
+}  // namespace warren::broker

@@ -1,0 +1,131 @@
+"""A shovel from a stream and a federation link give each message to each of their queues once."""
+
+import json
+
+from harness import case, eq, until
+from jobs import ONE_COPY, PLUGINS, await_lengths, declare, each_once, fill, numbers, ready, wire
+from test_backup import backup
+from test_http import ask
+from test_shovels import runner
+from test_standby import caught_up, follow, standby
+
+STREAM = {"x-queue-type": "stream"}
+FROM_STREAM = {"src-uri": "amqp://", "src-queue": "events", "src-consumer-args": {"x-stream-offset": "first"},
+               "dest-uri": "amqp://", "dest-queue": "work", "src-prefetch-count": 50, "reconnect-delay": 1}
+
+
+def define(bed, name="copy", **changes):
+    bed.ctl("n1", "set_parameter", "shovel", name, json.dumps({**FROM_STREAM, **changes}))
+
+
+def append_last(bed, host):
+    """Returns all that the queue `work` gets up to a message that is appended to the stream now."""
+    channel = wire(bed, host)
+    channel.confirm()
+    channel.publish("", "events", "last", {"delivery_mode": 2})
+    channel.wait_confirms()
+    got = []
+    until(lambda: got.extend(bed.drain(host, "work")) or "last" in got, "the last message")
+    return got[:-1]
+
+
+def copy_stream(bed, count):
+    """Lets a shovel copy a stream, and waits until it has stored its place."""
+    declare(bed, "n1", "events", STREAM)
+    declare(bed, "n1", "work")
+    fill(bed, "n1", "events", count)
+    define(bed)
+    await_lengths(bed, "n1", work=count)
+
+    def place():
+        (shovel,) = json.loads(bed.ctl("n1", "export_definitions", "-").stdout)["parameters"]
+        return shovel.get("stream_place", {}).get("value", {}).get("offset")
+    until(lambda: place() == count - 1, "the place is stored", last=place)
+
+
+@case(weight=8, oracle=False)
+def test_a_shovel_copies_a_stream_once_through_the_death_of_its_node(bed):
+    count = 3_000
+    declare(bed, "n1", "events", STREAM)
+    declare(bed, "n2", "work")
+    fill(bed, "n1", "events", count)
+    bed.await_copies("n1")
+    define(bed, "idle", **{"src-queue": "other", "src-consumer-args": {}})
+    victim = until(lambda: runner(bed, "n1"), "a node runs the shovels")
+    survivor = next(host.name for host in bed if host.name != victim)
+    watcher = wire(bed, survivor)
+    bed.delay(5)
+    define(bed)
+    until(lambda: ready(watcher, "work"), "the first message", pause=0.001)
+    bed[victim].kill()
+    each_once(append_last(bed, survivor), numbers(count), "the queue")
+
+
+@case(1, weight=4, oracle=False)
+def test_another_shovel_and_a_shovel_that_is_defined_again_copy_the_stream_again(bed):
+    copy_stream(bed, 5)
+    define(bed, "second")
+    await_lengths(bed, "n1", work=10)
+    bed.ctl("n1", "clear_parameter", "shovel", "copy")
+    define(bed)
+    await_lengths(bed, "n1", work=15)
+
+
+@case(1, weight=5, oracle=False)
+def test_a_restored_shovel_continues_in_its_stream(bed):
+    copy_stream(bed, 5)
+    backup(bed, "n1", "create all.bak")
+    bed.ctl("n1", "clear_parameter", "shovel", "copy")
+    for queue in ("events", "work"):
+        bed.ctl("n1", "delete_queue", queue)
+    backup(bed, "n1", "restore all.bak")
+    eq(append_last(bed, "n1"), numbers(5))
+
+
+@case(1, second_site=1, weight=6, oracle=False)
+def test_a_shovel_continues_in_its_stream_after_a_switchover(bed):
+    copy_stream(bed, 5)
+    follow(bed, "s1", ("n1",))
+    caught_up(bed, "s1")
+    standby(bed, "s1", "switchover")
+    eq(append_last(bed, "s1"), numbers(5))
+
+
+def federate(bed, *queues):
+    """Federates the exchange `down` with the exchange `up` of the same virtual host."""
+    channel = wire(bed, "n1")
+    channel.exchange("down", "fanout", durable=True)
+    for queue in queues:
+        channel.bind(queue, "down")
+    upstream = {"uri": "amqp://", "exchange": "up", "queue-type": "quorum"}
+    bed.ctl("n1", "set_parameter", "federation-upstream", "u", json.dumps(upstream))
+    bed.ctl("n1", "set_policy", "p", "^down$", '{"federation-upstream": "u"}')
+    until(lambda: [row["status"] for row in bed.rows("n1", "federation_status")] == ["running"], "the link")
+
+
+@case(env=PLUGINS, weight=10, oracle=False)
+def test_a_federated_message_arrives_once_in_a_queue_that_loses_its_answer(bed):
+    """The queue's only node stores messages that it cannot confirm, and is then away."""
+    count = 2_000
+    declare(bed, "n1", "healthy")
+    federate(bed, "healthy")
+    here = bed.rows("n1", "federation_status")[0]["node"].partition("@")[2]
+    away = next(host.name for host in bed if host.name != here)
+    channel = declare(bed, away, "away", ONE_COPY)
+    channel.bind("away", "down")
+    bed.await_copies(here)
+    bed.delay(20)
+    publisher = wire(bed, here)
+    for body in numbers(count):
+        publisher.publish("up", "", body, {"delivery_mode": 2})
+    until(lambda: ready(channel, "away"), "the first message", pause=0.001)
+    bed[away].kill()
+
+    def link():
+        return ask(bed, here, "GET", "federation-links").json[0]
+    until(lambda: link()["refused"], "the queue refuses")
+    bed.start(away)
+    await_lengths(bed, here, healthy=count)
+    until(lambda: link()["pending"] == 0, "all messages are confirmed")
+    for queue in ("healthy", "away"):
+        each_once(bed.drain(here, queue), numbers(count), queue)
