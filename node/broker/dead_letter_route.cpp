@@ -73,7 +73,8 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
                                     .timestamp_ms = static_cast<std::uint64_t>(broker.wall_ms()),
                                     .expiration_ms = kNoExpiration,
                                     .set_flags = kHasHeaders | kDeadLettered,
-                                    .clear_flags = kAllCopies});
+                                    .clear_flags = kAllCopies,
+                                    .defers_large_body = true});
   return out;
 }
 

@@ -154,7 +154,8 @@ Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position 
   out.block =
       copy_record(message, {.props = props,
                             .timestamp_ms = static_cast<std::uint64_t>(broker_.wall_ms()),
-                            .source = MessageSource{delay.uid, position, message.timestamp_ms()}});
+                            .source = MessageSource{delay.uid, position, message.timestamp_ms()},
+                            .defers_large_body = true});
   return out;
 }
 

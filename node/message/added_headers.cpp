@@ -52,7 +52,7 @@ std::uint32_t former_failures(const MessageView& message, std::string_view heade
 }
 
 BlockRef with_added_headers(const MessageView& message, std::string_view added,
-                            std::uint32_t failures) {
+                            std::uint32_t failures, bool defers_large_body) {
   if (added.empty() && failures == 0) return nullptr;
   auto properties = amqp::decode_properties(message.props());
   if (!properties) return nullptr;
@@ -62,7 +62,8 @@ BlockRef with_added_headers(const MessageView& message, std::string_view added,
   if (failures != 0) headers.set(std::string(kFormerFailuresHeader), FieldValue(former + failures));
   properties->headers = std::move(headers);
   const std::string props = amqp::encode_properties(*properties);
-  return copy_record(message, {.props = props, .set_flags = kHasHeaders});
+  return copy_record(
+      message, {.props = props, .set_flags = kHasHeaders, .defers_large_body = defers_large_body});
 }
 
 }  // namespace warren::broker

@@ -26,7 +26,8 @@ std::uint32_t former_failures(const MessageView& message, std::string_view heade
 
 /// Returns a copy of the record with the pairs `added`, and with `failures` more in
 /// kFormerFailuresHeader. Returns null if there is nothing to add or the properties are malformed.
+/// `defers_large_body` is that of RecordChanges.
 BlockRef with_added_headers(const MessageView& message, std::string_view added,
-                            std::uint32_t failures);
+                            std::uint32_t failures, bool defers_large_body = false);
 
 }  // namespace warren::broker

@@ -1,6 +1,7 @@
 #pragma once
 // Makes a new record of a message that travels on: as a dead letter, after a delay, or in a move.
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -23,7 +24,12 @@ struct RecordChanges {
   bool without_content{false};
   /// The original's source is never copied: it names an earlier step of the message's way.
   std::optional<MessageSource> source{};
+  /// A large body gets its room in the copy, but its bytes are left for the caller to write.
+  bool defers_large_body{false};
 };
+
+/// Whether a copy of the body takes too long for one turn.
+bool is_large_body(std::size_t bytes);
 
 /// Returns a block that holds the one new record.
 BlockRef copy_record(const MessageView& original, const RecordChanges& changes);

@@ -7,7 +7,7 @@
 
 #include "base/bound.h"
 #include "base/plumbing/hashes.h"
-#include "node/queues/queue/once/transfer_numbers.h"
+#include "node/message/copy_record.h"
 
 namespace warren::broker {
 namespace {
@@ -32,20 +32,26 @@ std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way) {
   return fnv1a_64(target.name) ^ (target.delays ? 1U : 0U) ^ (has_died ? 2U : 0U);
 }
 
+bool lacks_body(const Departure& way) {
+  return !way.targets.empty() && is_large_body(MessageView(way.block->data()).body_size());
+}
+
 bool LetterRun::has_room_for(const Departure& way, const TransferTicket* ticket) const {
   static constexpr Bound<std::size_t> kMostLetters{"letters of a run", 512, 1};
   constexpr std::size_t kMostBytes = 128 << 10;
+  if (is_copying() || lacks_body(way)) return false;
   return letters_.size() < kMostLetters &&
-         tenure() == (ticket == nullptr ? 0 : ticket->id.tenure) &&
+         tenure() == (ticket == nullptr ? 0 : ticket->original.id.tenure) &&
          bytes_ + (way.block ? way.block->size() : 0) <= kMostBytes;
 }
 
 void LetterRun::add_number(const TransferTicket& ticket) {
-  if (!terms_)
-    terms_ =
-        std::make_shared<PublishTerms>(PublishTerms{ticket.numbers->describe(ticket.id.tenure)});
-  WARREN_ASSERT(ticket.numbers->is_open(ticket.id) && terms_->transfer->tenure == ticket.id.tenure);
-  terms_->transfer->numbers.push_back(ticket.id.number);
+  const TransferId id = ticket.original.id;
+  const TransferNumbers& numbers = ticket.outbox.numbers();
+  if (!terms_) terms_ = std::make_shared<PublishTerms>(PublishTerms{numbers.describe(id.tenure)});
+  WARREN_ASSERT(numbers.is_open(id) && terms_->transfer->tenure == id.tenure);
+  terms_->transfer->numbers.push_back(id.number);
+  has_unlogged_ |= !ticket.original.is_logged && strategy_ != LetterStrategy::parcel;
 }
 
 void LetterRun::add_parcel(Position position, OpenParcel parcel, const TransferTicket& ticket,
@@ -75,6 +81,23 @@ void LetterRun::add(Letter letter, const Departure& way, const TransferTicket* t
     has_stream_ |= target->def().type == metadata::QueueType::stream;
     part.records.push_back(record);
   }
+}
+
+void LetterRun::copy_later(BlockRef original, std::string_view body) {
+  char* const record = records_.front()->data();
+  copy_to_ = record + (MessageView(record).body().data() - record);
+  original_ = std::move(original);
+  uncopied_ = body;
+}
+
+std::size_t LetterRun::copy_some() {
+  static constexpr Bound<std::size_t> kPieceBytes{"piece of a letter", 256 << 10, 4'096};
+  const std::string_view piece = uncopied_.substr(0, kPieceBytes);
+  std::memcpy(copy_to_, piece.data(), piece.size());
+  copy_to_ += piece.size();
+  uncopied_.remove_prefix(piece.size());
+  if (uncopied_.empty()) original_.reset();
+  return piece.size();
 }
 
 /// A large letter is alone in its run, and is not copied again.

@@ -7,22 +7,19 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string_view>
 #include <vector>
 
+#include "node/queues/queue/once/outbox.h"
 #include "node/queues/queue/once/parcel.h"
 #include "node/queues/queues_owner.h"
 
 namespace warren::broker {
 
-enum class LetterStrategy : std::uint8_t {
-  unawaited,  ///< the source has removed the message
-  awaited,    ///< the source keeps it until each durable target has accepted it or is full
-  kept,       ///< the source keeps it until each target has accepted it
-  parcel,     ///< as `kept`, but no length limit applies, and a deleted target is not replaced
-};
-
 /// The line in which a delayed message waits for the queue. See TargetLines.
 std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way);
+/// Whether the message goes to some queue, and its body has still to be copied.
+bool lacks_body(const Departure& way);
 
 class LetterRun {
  public:
@@ -52,12 +49,17 @@ class LetterRun {
 
   /// Whether its targets recognise these letters if the next leader sends them again.
   bool is_recognised(bool streams_keep_receipts) const {
-    return terms_ != nullptr && (streams_keep_receipts || !has_stream_);
+    return terms_ != nullptr && !has_unlogged_ && (streams_keep_receipts || !has_stream_);
   }
 
   /// `ticket` is null for a letter without a number.
   bool has_room_for(const Departure& way, const TransferTicket* ticket) const;
   void add(Letter letter, const Departure& way, const TransferTicket* ticket);
+  /// The run's only letter lacks its large body, which is `body` in the block `original`.
+  void copy_later(BlockRef original, std::string_view body);
+  bool is_copying() const { return !uncopied_.empty(); }
+  /// Copies the next piece of that body, and returns its size.
+  std::size_t copy_some();
   /// Requires: the run is empty, and `host` finds all targets of the parcel.
   void add_parcel(Position position, OpenParcel parcel, const TransferTicket& ticket,
                   const TransferHost& host);
@@ -86,10 +88,13 @@ class LetterRun {
   metadata::QueueUid source_;
   LetterStrategy strategy_;
   RestoreMark restore_mark_;
-  bool has_stream_{false};
+  bool has_stream_{false}, has_unlogged_{false};
   std::shared_ptr<PublishTerms> terms_;  ///< null unless the letters have numbers
   std::vector<Letter> letters_;
   std::vector<BlockRef> records_;
+  BlockRef original_;          ///< keeps `uncopied_` alive
+  std::string_view uncopied_;  ///< the rest of a large body
+  char* copy_to_{nullptr};     ///< its place in the letter's block
   std::size_t bytes_{0};
   std::uint32_t record_count_{0};
   PublisherTraits traits_;

@@ -18,7 +18,7 @@ namespace warren::broker {
 
 /// A message on its way out of a queue.
 struct Departure {
-  BlockRef block;  ///< with one record
+  BlockRef block;  ///< with one record, whose large body is not written yet (see RecordChanges)
   std::vector<std::shared_ptr<QueueEndpoint>> targets;
   std::vector<metadata::QueueUid> held{};  ///< the targets that it must wait for, ascending
 };

@@ -28,25 +28,57 @@ RestoreMark restore_mark_in(const Departure& way) {
   return way.block ? MessageView(way.block->data()).restore_mark() : 0;
 }
 
+/// Removes the targets that an earlier attempt has reached. Returns true if there was such an
+/// attempt.
+bool leave_out_reached(const Outbox::LetterRoutes& routes, Position position, Departure& way) {
+  const std::vector<std::uint64_t> reached = routes.reached.targets_of(position);
+  std::erase_if(way.targets, [&](const auto& target) {
+    return !reached.empty() && std::ranges::binary_search(reached, line_of(target->def(), way));
+  });
+  return !reached.empty();
+}
+
+void note_held(Outbox::LetterRoutes& routes, Position position, const Departure& way) {
+  for (const auto& target : way.targets)
+    if (std::ranges::binary_search(way.held, target->def().uid))
+      routes.awaited.add(position, target->def().uid);
+}
+
+/// Null for a letter without a number. One that is sent only once needs none, unless the next
+/// leader may find its message.
+const TransferTicket* numbered(const TransferTicket* ticket, LetterStrategy strategy) {
+  const bool has_number = ticket != nullptr && ticket->original.id;
+  return has_number && (strategy != LetterStrategy::unawaited || ticket->original.is_logged)
+             ? ticket
+             : nullptr;
+}
+
 }  // namespace
 
 void TransferSender::collect(const metadata::QueueDef& source, LetterStrategy strategy,
                              const Delivery& message, const Departure& way, bool has_failed) {
-  while (open_ && (open_->source() != source.uid || open_->strategy() != strategy ||
-                   open_->restore_mark() != restore_mark_in(way) ||
-                   !open_->has_room_for(way, message.ticket)))
+  const TransferTicket* const ticket = numbered(message.ticket, strategy);
+  while (open_ &&
+         (open_->source() != source.uid || open_->strategy() != strategy ||
+          open_->restore_mark() != restore_mark_in(way) || !open_->has_room_for(way, ticket)))
     flush();
   if (!open_) {
     open_ = std::make_shared<LetterRun>(source.uid, strategy, restore_mark_in(way));
     owner_.want_turn();
   }
   const auto parts_before = std::ssize(open_->parts());
-  open_->add({message.position, has_failed}, way, message.ticket);
+  open_->add({message.position, has_failed}, way, ticket);
+  if (lacks_body(way) && message.ticket != nullptr)
+    open_->copy_later(message.ticket->original.block, message.ticket->original.message.body());
+  else if (lacks_body(way))
+    open_->copy_later(*message.block, message.message.body());
   under_way_ += way.targets.size();
   if (strategy == LetterStrategy::unawaited) unawaited_ += way.targets.size();
   work_.budget().pay(kLetterCost + std::ssize(way.targets) * kLetterTargetCost +
                      (std::ssize(open_->parts()) - parts_before) * kLetterBatchCost +
-                     (way.block ? std::ssize(way.block->bytes()) / kLetterBytesPerUnit : 0));
+                     (way.block && !open_->is_copying()
+                          ? std::ssize(way.block->bytes()) / kLetterBytesPerUnit
+                          : 0));
   // A queue recognises the repetition of a delayed message only in a batch of its own.
   if (source.delays) flush();
 }
@@ -76,10 +108,10 @@ void TransferSender::send(QueueEndpoint& queue, const Delivery& message, DeathRe
 
 bool TransferSender::send_awaited(QueueEndpoint& queue, const Delivery& message,
                                   DeathReason reason) {
-  const Key key{queue.def().uid, message.position};
-  Departure way = owner_.depart(queue, message, reason, true,
-                                retried_.awaited.targets_of(key.first, key.second));
-  leave_out_reached(key, way);
+  Outbox::LetterRoutes& routes = message.ticket->outbox.letter_routes();
+  Departure way =
+      owner_.depart(queue, message, reason, true, routes.awaited.targets_of(message.position));
+  leave_out_reached(routes, message.position, way);
   // A target need not be awaited if both queues are in this node's journal, which writes the
   // removal and the dead letter in one batch.
   const auto awaited = [&](const auto& target) {
@@ -87,11 +119,10 @@ bool TransferSender::send_awaited(QueueEndpoint& queue, const Delivery& message,
            !(queues_.is_home(queue.def()) && queues_.is_home(target->def()));
   };
   if (way.held.empty() && restore_mark_in(way) == 0 && std::ranges::none_of(way.targets, awaited)) {
-    forget_targets(key);
     collect(queue.def(), LetterStrategy::unawaited, message, way);
     return false;
   }
-  note_held(key, way);
+  note_held(routes, message.position, way);
   const bool is_held = leave_out_held(queue.def(), way);
   collect(queue.def(), LetterStrategy::awaited, message, way, is_held);
   return true;
@@ -100,12 +131,13 @@ bool TransferSender::send_awaited(QueueEndpoint& queue, const Delivery& message,
 void TransferSender::send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const metadata::QueueDef& def = queue.def();
   Departure way = owner_.depart(queue, message, reason, false);
-  const bool reached_some = leave_out_reached({def.uid, message.position}, way);
+  Outbox::LetterRoutes& routes = message.ticket->outbox.letter_routes();
+  const bool reached_some = leave_out_reached(routes, message.position, way);
   if (!def.delays) {
-    for (const auto uid : retried_.awaited.targets_of(def.uid, message.position))
+    for (const auto uid : routes.awaited.targets_of(message.position))
       if (std::ranges::none_of(way.targets, [uid](const auto& to) { return to->def().uid == uid; }))
-        retried_.awaited.remove(def.uid, message.position, uid);  // The route has changed.
-    note_held({def.uid, message.position}, way);
+        routes.awaited.remove(message.position, uid);  // The route has changed.
+    note_held(routes, message.position, way);
   }
   // An unroutable delayed message is dropped.
   const bool lacks_route = way.targets.empty() && !reached_some && !def.delays;
@@ -120,14 +152,14 @@ bool TransferSender::send_parcel(metadata::QueueUid source, const Delivery& mess
   constexpr WorkUnits kParcelCost = 2'000, kParcelBytesPerUnit = 4;
   while (open_) flush();
   if (wide_runs_.has_run_of(source)) return false;
-  attempt.lines.begin_attempt(message.position);
+  TargetLines& lines = message.ticket->outbox.lines(TransferKind::parcel);
   bool must_wait = false;
   // The time to live of a message must not pass while its commit waits for a target or a leader.
   auto parcel = open_parcel(
       message.message, clock_.wall_ms(), *message.block,
       [&](metadata::QueueUid target) { return attempt.is_prompt && queues_.served(target); },
       [&](OpenParcel& routes) {
-        must_wait = leave_out_waiting(message.position, routes, attempt);
+        must_wait = leave_out_waiting(lines, message.position, routes, attempt);
       });
   WARREN_ASSERT(parcel.has_value());
   work_.budget().pay(
@@ -139,9 +171,8 @@ bool TransferSender::send_parcel(metadata::QueueUid source, const Delivery& mess
   return true;
 }
 
-bool TransferSender::leave_out_waiting(Position position, OpenParcel& parcel,
+bool TransferSender::leave_out_waiting(TargetLines& lines, Position position, OpenParcel& parcel,
                                        const ParcelAttempt& attempt) const {
-  TargetLines& lines = attempt.lines;
   std::vector<TargetLines::Stop> route;
   for (const auto& [target, records] : parcel.parts) {
     if (!lines.lacks(position, target)) continue;
@@ -183,12 +214,6 @@ bool TransferSender::has_ended(metadata::QueueUid target, const TargetLines& lin
                     (host.knows_later_queue(target) || now - *since >= kDeclarationSpreadMs));
 }
 
-void TransferSender::note_held(const Key& key, const Departure& way) {
-  for (const auto& target : way.targets)
-    if (std::ranges::binary_search(way.held, target->def().uid))
-      retried_.awaited.add(key.first, key.second, target->def().uid);
-}
-
 bool TransferSender::leave_out_held(const metadata::QueueDef& source, Departure& way) {
   return std::erase_if(way.targets, [&](const auto& target) {
            if (!std::ranges::binary_search(way.held, target->def().uid)) return false;
@@ -199,18 +224,21 @@ bool TransferSender::leave_out_held(const metadata::QueueDef& source, Departure&
          }) != 0;
 }
 
+Outbox* TransferSender::outbox(metadata::QueueUid source) const {
+  const auto queue = queues_.queue(source);
+  return queue ? outbox_of(*queue) : nullptr;
+}
+
 TargetLines* TransferSender::lines_of(metadata::QueueUid source, LetterStrategy strategy) const {
   const auto queue = strategy >= LetterStrategy::kept ? queues_.queue(source) : nullptr;
-  if (!queue) return nullptr;
-  return strategy == LetterStrategy::parcel ? parcel_lines_of(*queue) : target_lines_of(*queue);
+  if (!queue || outbox_of(*queue) == nullptr) return nullptr;
+  return strategy == LetterStrategy::parcel ? &outbox_of(*queue)->lines(TransferKind::parcel)
+                                            : target_lines_of(*queue);
 }
 
 std::uint64_t TransferSender::owed(metadata::QueueUid source, metadata::QueueUid target) const {
-  std::uint64_t count = retried_.awaited.count(source, target);
-  for (const LetterStrategy strategy : {LetterStrategy::kept, LetterStrategy::parcel})
-    if (const TargetLines* const lines = lines_of(source, strategy))
-      count += lines->owed_to(target);
-  return count;
+  const Outbox* const debtor = outbox(source);
+  return debtor == nullptr ? 0 : debtor->owed_to(target);
 }
 
 bool TransferSender::leave_out_waiting(const metadata::QueueDef& source, Position position,
@@ -292,7 +320,8 @@ bool TransferSender::awaits_metadata(const metadata::QueueDef& source,
 
 /// A queue that is about to be deleted cannot leave its letters to a later leader.
 bool TransferSender::holds_back(const metadata::QueueDef& def) const {
-  return (holds_all_ && !owner_.awaits_letters_of(def.uid)) || wide_runs_.has_run_of(def.uid);
+  return (holds_all_ && !owner_.awaits_letters_of(def.uid)) || wide_runs_.has_run_of(def.uid) ||
+         (open_ && open_->source() == def.uid && open_->is_copying());
 }
 
 bool TransferSender::may_repeat(metadata::QueueUid source) const {
@@ -334,20 +363,6 @@ metadata::QueueUid TransferSender::refuser_of_restored(metadata::QueueUid source
   return found->second.first;
 }
 
-bool TransferSender::leave_out_reached(const Key& key, Departure& way) const {
-  const std::vector<std::uint64_t> reached = retried_.reached.targets_of(key.first, key.second);
-  if (reached.empty()) return false;
-  std::erase_if(way.targets, [&](const auto& target) {
-    return std::ranges::binary_search(reached, line_of(target->def(), way));
-  });
-  return true;
-}
-
-void TransferSender::forget_targets(const Key& key) {
-  retried_.reached.remove(key.first, key.second);
-  retried_.awaited.remove(key.first, key.second);
-}
-
 void TransferSender::on_settled(const RunKey& key, metadata::QueueUid target) {
   const auto found = sent_.find(key);
   if (found == sent_.end()) return;  // The queue has since been deleted or led by another member.
@@ -371,9 +386,10 @@ void TransferSender::on_refused(LetterRun& run, metadata::QueueUid target) {
                           (spares_live || is_doubted || (part.is_durable && !is_full));
   if (!is_awaited && run.strategy() != LetterStrategy::kept) return tell_dropped(run.source());
   if (is_down(target)) waits_.down.emplace(run.source(), target);
-  if (lines_of(run.source(), run.strategy()) == nullptr)
+  if (Outbox* const source = outbox(run.source());
+      source != nullptr && lines_of(run.source(), run.strategy()) == nullptr)
     for (const std::uint32_t number : part.batch->rejected)
-      retried_.awaited.add(run.source(), run.letters()[number].position, target);
+      source->letter_routes().awaited.add(run.letters()[number].position, target);
   run.fail_refused(target);
 }
 
@@ -408,23 +424,21 @@ bool TransferSender::report_some() {
 
 void TransferSender::report(const LetterRun& run) {
   const auto queue = queues_.queue(run.source());
-  if (!queue) return;
+  if (!queue || outbox_of(*queue) == nullptr) return;
   const auto& letters = run.letters();
   work_.budget().pay((std::ssize(letters) + std::ssize(run.parts())) * kLetterAnswerCost);
   if (run.strategy() != LetterStrategy::parcel &&
       std::ranges::any_of(letters, &LetterRun::Letter::has_failed)) {
     tell_kept(queue->def(), "not all target queues accept them");
+    Outbox::LetterRoutes& routes = outbox_of(*queue)->letter_routes();
     for (const auto& [target, part] : run.parts())
       for (const RecordRef& record : part.records)
         if (const auto [position, has_failed] = letters[record.number]; has_failed) {
-          retried_.reached.add(run.source(), position, part.line);
-          retried_.awaited.remove(run.source(), position, target);
+          routes.reached.add(position, part.line);
+          routes.awaited.remove(position, target);
         }
   }
-  for (const auto [position, has_failed] : letters) {
-    if (!has_failed) forget_targets({run.source(), position});
-    queue->on_dead_letter(position, !has_failed);
-  }
+  for (const auto [position, has_failed] : letters) queue->on_dead_letter(position, !has_failed);
 }
 
 void TransferSender::retry_unless(Waits& waits,
@@ -451,8 +465,6 @@ void TransferSender::forget(metadata::QueueUid queue, Why why) {
   }
   sent_.erase(first, end);
   std::erase_if(answered_, [queue](const RunRef& run) { return run->source() == queue; });
-  retried_.reached.remove_all(queue);
-  retried_.awaited.remove_all(queue);
   told_.erase(queue);
   doubted_tenures_.erase(doubted_tenures_.lower_bound({queue, 0}),
                          doubted_tenures_.lower_bound({queue + 1, 0}));

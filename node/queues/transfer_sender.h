@@ -17,7 +17,6 @@
 #include "base/turn/work_line.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
-#include "node/queues/letters_by_target.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queues_owner.h"
 #include "node/queues/wide_runs.h"
@@ -26,6 +25,7 @@ namespace warren::broker {
 
 class LetterRun;
 struct OpenParcel;
+class Outbox;
 class Queues;
 class TargetLines;
 enum class LetterStrategy : std::uint8_t;
@@ -63,8 +63,7 @@ class TransferSender {
   }
   /// The full queue that has just refused messages of a restore which `source` keeps; 0 = none.
   metadata::QueueUid refuser_of_restored(metadata::QueueUid source) const;
-  /// The number of messages that a queue of this node has routed to `target`, and still keeps for
-  /// it. A dead letter counts once the target has refused it, or is held.
+  /// As Outbox::owed_to, for a queue of this node.
   std::uint64_t owed(metadata::QueueUid source, metadata::QueueUid target) const;
   /// The queue was deleted, or another node leads it.
   enum class Why : std::uint8_t { deleted, deposed };
@@ -95,8 +94,6 @@ class TransferSender {
   std::set<metadata::QueueUid> take_waiting() { return std::exchange(waiting_, {}); }
 
  private:
-  // The source queue and the message's position.
-  using Key = std::pair<metadata::QueueUid, Position>;
   // The source queue and the run's number.
   using RunKey = std::pair<metadata::QueueUid, std::uint64_t>;
   using RunRef = std::shared_ptr<LetterRun>;
@@ -106,34 +103,27 @@ class TransferSender {
   struct Obstacles {
     Waits held, down;
   };
-  /// The letters that must be sent again.
-  struct RetriedLetters {
-    LettersByTarget reached;  ///< by line_of() the target: a queue of this name has accepted them
-    LettersByTarget awaited;  ///< by uid: the default strategy has routed them to this target
-  };
 
   /// `has_failed` says that the dead letter must be sent again, whatever these targets answer.
   void collect(const metadata::QueueDef& source, LetterStrategy strategy, const Delivery& message,
                const Departure& way, bool has_failed = false);
-  void note_held(const Key& key, const Departure& way);
   /// Returns true if it has removed a target.
   bool leave_out_held(const metadata::QueueDef& source, Departure& way);
   /// The same for the targets that a delayed message must wait for in their lines.
   bool leave_out_waiting(const metadata::QueueDef& source, Position position, Departure& way,
                          bool reached_some);
   /// The same for the parts of a parcel.
-  bool leave_out_waiting(Position position, OpenParcel& parcel, const ParcelAttempt& attempt) const;
+  bool leave_out_waiting(TargetLines& lines, Position position, OpenParcel& parcel,
+                         const ParcelAttempt& attempt) const;
   bool has_ended(metadata::QueueUid target, const TargetLines& lines) const;
+  /// Null unless this node serves the queue, and it has made a transfer.
+  Outbox* outbox(metadata::QueueUid source) const;
   /// Null unless the source keeps such messages in order.
   TargetLines* lines_of(metadata::QueueUid source, LetterStrategy strategy) const;
   void tell_lines(const RunKey& key, metadata::QueueUid target);
   bool is_down(metadata::QueueUid target) const;
   /// Whether the queue is available, and has a limit that removes its oldest messages.
   bool drops_oldest(metadata::QueueUid target) const;
-  /// Removes the targets that an earlier attempt has reached. Returns true if there was such an
-  /// attempt.
-  bool leave_out_reached(const Key& key, Departure& way) const;
-  void forget_targets(const Key& key);
   void on_settled(const RunKey& key, metadata::QueueUid target);
   void on_refused(LetterRun& run, metadata::QueueUid target);
   void end_wait(const RunKey& key);
@@ -156,7 +146,6 @@ class TransferSender {
   std::map<RunKey, RunRef> sent_;  // some target has not answered
   std::deque<RunRef> answered_;    // the source has not been told
   bool is_in_line_{false};
-  RetriedLetters retried_;
   std::uint64_t last_run_{0};
   std::size_t under_way_{0}, unawaited_{0};
   bool holds_all_{false};

@@ -12,7 +12,8 @@ bool WideRuns::may_wait(const LetterRun& run) const {
   static constexpr Bound<std::size_t> kNarrowParcel{"narrow parcel", 64, 1};
   constexpr std::size_t kMostParts = 100'000;
   if (run.strategy() == LetterStrategy::parcel) return run.parts().size() > kNarrowParcel;
-  if (run.parts().size() <= kNarrowRun || parts_ >= kMostParts) return false;
+  if (run.is_copying() && run.strategy() != LetterStrategy::unawaited) return true;
+  if (!run.is_copying() && (run.parts().size() <= kNarrowRun || parts_ >= kMostParts)) return false;
   const auto source = queues_.served(run.source());
   return source && (source->def().moves() || !source->def().outlasts_clients());
 }
@@ -21,6 +22,7 @@ void WideRuns::publish(const std::shared_ptr<LetterRun>& run) {
   constexpr WorkUnits kPartCost = 4 * kMicrosecondOfWork;
   while (has_run_of(run->source())) publish_next_of(run->source());
   if (!may_wait(*run)) {
+    while (run->is_copying()) copy_some(*run);
     for (; run->next_part() != nullptr; work_.budget().pay(kPartCost)) run->publish_next();
     return;
   }
@@ -35,11 +37,17 @@ void WideRuns::publish(const std::shared_ptr<LetterRun>& run) {
   });
 }
 
+void WideRuns::copy_some(LetterRun& run) {
+  constexpr WorkUnits kCopiedBytesPerUnit = 2;
+  work_.budget().pay(static_cast<WorkUnits>(run.copy_some()) / kCopiedBytesPerUnit);
+}
+
 /// A target may have dead letters of its own, so publish() can be called from here.
 void WideRuns::publish_next_of(metadata::QueueUid source) {
   // At this cost, a slice wakes fewer Raft groups than ReplicaNode serves in a turn.
   constexpr WorkUnits kLatePartCost = 10 * kMicrosecondOfWork;
   const std::shared_ptr<LetterRun> run = runs_.at(source);
+  if (run->is_copying()) return copy_some(*run);
   const metadata::QueueUid target = run->next_target();
   LetterRun::Part& part = *run->next_part();
   if (&part == &run->parts().rbegin()->second) {

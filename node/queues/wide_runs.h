@@ -1,5 +1,6 @@
 #pragma once
-// Gives a LetterRun to very many queues over several turns. Pure. Owner: TransferSender.
+// Spreads a LetterRun over several turns, if it has a large body or very many targets. Pure.
+// Owner: TransferSender.
 
 #include <cstddef>
 #include <map>
@@ -24,6 +25,7 @@ class WideRuns {
 
  private:
   bool may_wait(const LetterRun& run) const;
+  void copy_some(LetterRun& run);
   void publish_next_of(metadata::QueueUid source);
 
   Queues& queues_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/once/outbox.h"
+
 namespace warren::broker {
 
 bool DeadLetterBacklog::is_empty(const ByReason& sets) {
@@ -45,12 +47,10 @@ std::optional<DeadLetterBacklog::Entry> DeadLetterBacklog::next() const {
 }
 
 Range DeadLetterBacklog::unsent_span() const {
-  Range span{~Position{0}, 0};
-  for (const IntervalSet& set : unsent_) {
-    if (set.empty()) continue;
-    span.first = std::min(span.first, set.front().first);
-    span.end = std::max(span.end, set.last_below(~Position{0}) + 1);
-  }
+  Range span;
+  for (const IntervalSet& set : unsent_)
+    if (!set.empty())
+      span = range_around(span, {set.front().first, set.last_below(~Position{0}) + 1});
   return span;
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/queues/queue/once/transfer_numbers.h"
 #include "node/queues/queue/returns/refusal_mark.h"
 #include "node/queues/queue/unready/unready_messages.h"
 
@@ -26,34 +25,10 @@ void DeadLetterSender::take_out(const Dying& dying) {
   MessageAccount& account = state_.history().account;
   ++(state_.settings->dead_letter_exchange ? account.dead_lettered
                                            : account.discarded)[dying.reason];
-  state_.take_out(dying.held);
   if (letters_ && letters_->excess.count != 0 && dying.reason == DeathReason::maxlen)
     letters_->excess.sub(1, std::min<std::uint64_t>(letters_->excess.bytes, dying.held.body_bytes));
-  if (dying.transfer) state_.transfer_numbers().finish(dying.transfer);
-}
-
-bool DeadLetterSender::is_numbered(const Held& held) const {
-  return held.logged && state_.settings->dead_letter_exchange && state_.leads;
-}
-
-/// Logs the death with the number of its transfer, unless a leader has done so before.
-void DeadLetterSender::decide(Dying& dying) {
-  const Position p = dying.held.position;
-  codec::Returns mark = state_.ledger.failures(p);
-  if (mark.tenure == 0) {
-    if (!is_numbered(dying.held)) return;
-    mark = codec::Returns::of_death(mark.count, dying.reason, dying.held.body_bytes);
-  }
-  dying.transfer = state_.transfer_numbers().decide(p, std::move(mark));
-}
-
-/// The next leader must find the decision, or it could deliver the message or number it anew.
-bool DeadLetterSender::awaits_decision(Dying& dying) {
-  if (!dying.transfer) decide(dying);
-  if (!dying.transfer ||
-      state_.transfer_numbers().is_committed(dying.held.position, dying.transfer))
-    return false;
-  return state_.waits = letters_->awaits_commit = true;
+  if (state_.kept_outbox) state_.kept_outbox->finish(dying.held.position);
+  state_.take_out(dying.held);
 }
 
 bool DeadLetterSender::awaits_metadata() const {
@@ -77,50 +52,44 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason, MessageState f
     return take_out({held, reason});
   }
   const bool behind_others = state_.leads && unsent() != 0;  // which may wait for the group
-  const bool is_kept = at_least_once() || behind_others || is_numbered(held);
-  const Run* run = is_kept ? nullptr : open_to_send(held);
+  const bool awaits_decision = held.logged && state_.leads && state_.settings->dead_letter_exchange;
+  const auto letter = at_least_once() || behind_others || awaits_decision
+                          ? std::nullopt
+                          : open_to_send(held, reason);
   // Without numbers, only deaths caused by clients are recorded. The next leader can detect expiry
   // and overflow by itself.
   const bool by_client = reason == DeathReason::rejected || reason == DeathReason::delivery_limit;
-  run != nullptr ? send_once({held, reason}, *run) : add_unsent(held, reason);
+  letter ? send({held, reason}, *letter) : add_unsent(held, reason);
   if (state_.leads && by_client && (at_least_once() || lists(p)))
     if (const codec::Returns mark = state_.ledger.failures(p); mark.tenure == 0)
       state_.ledger.set_failures(p, codec::Returns::of_death(mark.count, reason, held.body_bytes));
 }
 
-/// The run of a message whose dead letter may be sent now, with the side cursor on it; else
-/// null.
-const Run* DeadLetterSender::open_to_send(const Held& held) {
+std::optional<Outgoing> DeadLetterSender::open_to_send(const Held& held, DeathReason reason) {
+  const bool may_stay = at_least_once() || (state_.leads && held.logged);
   if (under_way() >= kMostUnderWay || is_paused() || awaits_metadata() ||
-      (state_.leads && held.logged && state_.host.holds_back(state_.queue)))
-    return nullptr;
-  const Run* run = state_.ledger.open(state_.side, held.position);
-  if (run != nullptr && state_.ledger.may_leave(*run))
-    return run;  // else another leader may have delivered it
-  state_.waits = true;
-  return nullptr;
+      (may_stay && state_.host.holds_back(state_.queue)))
+    return std::nullopt;
+  Outbox& outbox = state_.outbox();
+  const Position p = held.position;
+  return outbox.open(p, outbox.decide(held, reason), state_.ledger.open(state_.side, p),
+                     state_.side);
 }
 
-/// Sends a dead letter with the default strategy. A logged message stays until its dead letter is
-/// equally durable.
-void DeadLetterSender::send_once(Dying dying, const Run& run) {
-  const Position p = dying.held.position;
-  const BlockRef block = run.block;
-  const MessageView m(block->data() + run.base + state_.side.offset);
-  CountedDelivery d({0, p, m, &block, true}, state_, CountedDelivery::Use::dead_letter);
-  const TransferTicket ticket{dying.transfer, state_.numbers.get()};
-  if (dying.transfer) d.ticket = &ticket;
-  const bool again = std::exchange(dying.sent_once, true);
-  if (!again) count_death(dying.reason);
-  const bool may_wait =
-      dying.held.logged || again || m.restore_mark() != 0 || state_.host.holds_queues() ||
-      (state_.host.has_other_members() && (state_.leads || state_.host.has_lasting_transfers()));
-  if (may_wait && state_.settings->dead_letter_exchange)
-    dying.asked = state_.host.dead_letter_awaited(state_.queue, d, dying.reason);
-  else if (state_.settings->dead_letter_exchange)
-    state_.host.dead_letter(state_.queue, d, dying.reason);
-  state_.has_unflushed_letters = true;
-  dying.asked ? add_dying(dying) : take_out(dying);
+/// With the default strategy, a logged message stays until its dead letter is equally durable.
+void DeadLetterSender::send(Dying dying, const Outgoing& letter) {
+  LetterStrategy strategy = LetterStrategy::kept;
+  if (!at_least_once()) {
+    const bool again = std::exchange(dying.sent_once, true);
+    if (!again) count_death(dying.reason);
+    if (!state_.settings->dead_letter_exchange) return take_out(dying);
+    const QueueHost& host = state_.host;
+    const bool may_wait =
+        dying.held.logged || again || letter.message.restore_mark() != 0 || host.holds_queues() ||
+        (host.has_other_members() && (state_.leads || host.has_lasting_transfers()));
+    strategy = may_wait ? LetterStrategy::awaited : LetterStrategy::unawaited;
+  }
+  state_.outbox().send_letter(letter, dying.reason, strategy) ? add_dying(dying) : take_out(dying);
 }
 
 void DeadLetterSender::keep(const Held& held, DeathReason reason, MessageState from) {
@@ -145,7 +114,7 @@ void DeadLetterSender::add_unsent(const Held& held, DeathReason reason) {
 
 /// The decision is made now, so that many letters share its commit.
 void DeadLetterSender::list_unsent(Dying dying) {
-  decide(dying);
+  state_.outbox().decide(dying.held, dying.reason);
   if (!at_least_once()) dying.rank = ++letters().last_rank;
   add_dying(dying);
   letters_->unsent.emplace_hint(letters_->unsent.end(), dying.rank, Position{dying.held.position});
@@ -153,26 +122,22 @@ void DeadLetterSender::list_unsent(Dying dying) {
 
 void DeadLetterSender::add_dying(const Dying& dying) {
   letters().bytes += dying.held.body_bytes;
-  letters_->asked += dying.asked;
   letters_->dying.emplace_hint(letters_->dying.end(), Position{dying.held.position}, dying);
 }
 
 DeadLetterSender::Dying DeadLetterSender::forget_dying(std::map<Position, Dying>::iterator it) {
   const Dying dying = it->second;
   letters_->bytes -= dying.held.body_bytes;
-  letters_->asked -= dying.asked;
   letters_->dying.erase(it);
   return dying;
 }
 
 void DeadLetterSender::pump() {
-  while (letters_->retry && letters_->retry->front().at <= state_.now_steady) {
-    list_again(letters_->retry->pop().position);
-    if (letters_->retry->empty()) letters_->retry.reset();
-  }
+  DueIndex& paused = state_.outbox().paused_letters();
+  while (!paused.empty() && paused.front().at <= state_.now_steady)
+    list_again(paused.pop().position);
   if (letters_->backlog) refill_from_backlog();
-  at_least_once() ? send_window() : send_in_order();
-  if (std::exchange(letters_->awaits_commit, false)) state_.ledger.hurry();
+  if (!letters_->unsent.empty()) send_unsent();
 }
 
 /// The backlog stores only positions, so the other details are read from each message.
@@ -189,50 +154,25 @@ void DeadLetterSender::refill_from_backlog() {
         state_.held_of(MessageView(run->block->data() + run->base + state_.side.offset),
                        next->position, 0, run->logged());
     letters_->backlog->take(*next, held);
-    list_unsent({held, next->reason, false, next->failed_times,
-                 next->failed_times != 0 && !at_least_once()});
+    list_unsent(
+        {held, next->reason, next->failed_times, next->failed_times != 0 && !at_least_once()});
   }
   if (letters_->backlog->all().count == 0) letters_->backlog.reset();
 }
 
-/// Sends at-least-once dead letters, oldest first, with a limited number in flight. A refused
-/// message makes room for others.
-void DeadLetterSender::send_window() {
-  if (!letters_->unsent.empty() &&
-      (is_paused() || state_.host.holds_back(state_.queue) || awaits_metadata()))
-    return;
-  std::uint32_t waiting = 0;  // for their bodies
-  for (auto at = letters_->unsent.begin();
-       at != letters_->unsent.end() && letters_->asked + waiting < kKeptWindow;) {
-    const Position p = at->second;
-    const Run* run = state_.ledger.open(state_.side, p);
-    // Without the lease, another leader may have delivered it.
-    if (awaits_decision(letters_->dying.at(p)) || run == nullptr ||
-        !state_.ledger.may_leave(*run)) {
-      state_.waits = true;
-      ++waiting;
-      ++at;
-      continue;
-    }
-    at = letters_->unsent.erase(at);
-    const BlockRef block = run->block;
-    const MessageView m(block->data() + run->base + state_.side.offset);
-    send_kept(CountedDelivery({0, p, m, &block, true}, state_, CountedDelivery::Use::dead_letter));
-  }
-}
-
-/// Sends dead letters with the default strategy, in the order of their deaths. While the first one
-/// waits, the following bodies are read ahead.
-void DeadLetterSender::send_in_order() {
+/// The default strategy sends in the order of the deaths. At-least-once sends the oldest first, and
+/// a refused one makes room for others. While the first one waits, the next bodies are read ahead.
+void DeadLetterSender::send_unsent() {
   auto& waiting = letters_->unsent;
-  if (waiting.empty()) return;
   while (!waiting.empty() && state_.has_time()) {
-    if (!state_.host.takes_dead_letters(state_.queue)) return;
+    if (at_least_once() ? under_way() >= kKeptWindow
+                        : !state_.host.takes_dead_letters(state_.queue))
+      return;
     const auto it = letters_->dying.find(waiting.begin()->second);
-    const Run* run = awaits_decision(it->second) ? nullptr : open_to_send(it->second.held);
-    if (run == nullptr) break;
+    const auto letter = open_to_send(it->second.held, it->second.reason);
+    if (!letter) break;
     waiting.erase(waiting.begin());
-    send_once(forget_dying(it), *run);
+    send(forget_dying(it), *letter);
     state_.pay(kBurialCost);
   }
   if (waiting.empty() && letters_->backlog && letters_->backlog->next() &&
@@ -243,52 +183,28 @@ void DeadLetterSender::send_in_order() {
     state_.ledger.open(state_.side, at->second);
 }
 
-bool DeadLetterSender::on_answer(Position p, bool accepted) {
-  if (!letters_) return false;
-  const auto it = letters_->dying.find(p);
-  if (it == letters_->dying.end() || !it->second.asked) return false;
-  state_.wants_pump = true;
+void DeadLetterSender::on_answer(Position p, bool accepted) {
+  const auto it = letters().dying.find(p);
+  WARREN_ASSERT(it != letters_->dying.end());
   if (accepted) {
     const Dying gone = forget_dying(it);
     if (!gone.sent_once) ++state_.counters().dead_letter_confirmed;
-    take_out(gone);
-    return true;
+    return take_out(gone);
   }
-  Dying& dying = it->second;
-  dying.asked = false;
-  --letters_->asked;
-  if (state_.settings->delays) return true;
   constexpr std::uint8_t kDoublings = 6;
-  const Millis wait = kFirstRetry << dying.failed_times;
-  if (dying.failed_times < kDoublings) ++dying.failed_times;
-  if (letters_->dying.size() > kDyingListed / 2) {  // half is reserved for first attempts
-    if (!letters_->backlog) letters_->backlog = std::make_unique<DeadLetterBacklog>();
-    const Dying refused = forget_dying(it);
-    letters_->backlog->add_refused(refused.held, refused.reason, refused.failed_times,
-                                   state_.host.steady_ms() + wait);
-    return true;
-  }
-  if (!letters_->retry) letters_->retry = std::make_unique<DueIndex>();
-  letters_->retry->push({state_.host.steady_ms() + wait, p});
-  return true;
-}
-
-void DeadLetterSender::send_kept(Delivery delivery, TransferId transfer) {
-  Dying& dying = letters_->dying.at(delivery.position);
-  if (transfer) dying.transfer = transfer;
-  const TransferTicket ticket{dying.transfer, state_.numbers.get()};
-  if (dying.transfer) delivery.ticket = &ticket;
-  dying.asked = true;
-  ++letters_->asked;
-  state_.host.dead_letter_kept(state_.queue, delivery, dying.reason);
-  state_.has_unflushed_letters = true;
+  const Millis at = state_.outbox().next_attempt(it->second.failed_times);
+  if (it->second.failed_times < kDoublings) ++it->second.failed_times;
+  if (letters_->dying.size() <= kDyingListed / 2)  // half is reserved for first attempts
+    return state_.outbox().paused_letters().push({at, p});
+  if (!letters_->backlog) letters_->backlog = std::make_unique<DeadLetterBacklog>();
+  const Dying refused = forget_dying(it);
+  letters_->backlog->add_refused(refused.held, refused.reason, refused.failed_times, at);
 }
 
 void DeadLetterSender::retry_now() {
-  if (letters_ && letters_->backlog) letters_->backlog->hurry();
-  if (!letters_ || !letters_->retry) return;
-  for (const auto& [at, p] : *letters_->retry) list_again(p);
-  letters_->retry.reset();
+  if (!letters_) return;
+  if (letters_->backlog) letters_->backlog->hurry();
+  for (const auto& [at, p] : std::exchange(state_.outbox().paused_letters(), {})) list_again(p);
 }
 
 bool DeadLetterSender::is_paused() const {
@@ -312,7 +228,8 @@ bool DeadLetterSender::delays_hand_over() {
 Millis DeadLetterSender::next_retry() const {
   if (!letters_) return kNeverDue;
   if (is_paused()) return letters_->paused_until;
-  const Millis listed = letters_->retry ? letters_->retry->front().at : kNeverDue;
+  const DueIndex& paused = state_.outbox().paused_letters();
+  const Millis listed = paused.empty() ? kNeverDue : paused.front().at;
   const Millis others = letters_->backlog ? letters_->backlog->retry_at() : 0;
   return others == 0 ? listed : std::min(listed, others);
 }
@@ -345,7 +262,7 @@ void DeadLetterSender::bury_refused(PublishBatch& batch, std::span<const RecordR
     const Position p = ledger.next() + refused.size();
     const Held& held = refused.emplace_back(state_.held_of(message_of(record), p, 0, true));
     annex.marks.push_back({p, mark_of_refusal(held.body_bytes)});
-    annex.marks.back().returns.set_transfer(p, state_.transfer_numbers().decide());
+    annex.marks.back().returns.set_transfer(p, state_.outbox().numbers().decide());
     if (held.persistent) state_.persistent.add(1, held.body_bytes);
   }
   // A next leader that lacks the record of the admitted messages refuses the whole repetition if
@@ -367,13 +284,13 @@ Tally DeadLetterSender::without_excess() const {
 
 std::optional<Range> DeadLetterSender::pending_span() const {
   if (!letters_) return std::nullopt;
-  Range span{~Position{0}, 0};
-  if (letters_->backlog && letters_->backlog->has_unsent()) span = letters_->backlog->unsent_span();
+  Range span = state_.outbox().unsaved_routes();
+  if (letters_->backlog && letters_->backlog->has_unsent())
+    span = range_around(span, letters_->backlog->unsent_span());
   // At most kDyingListed refused letters are skipped.
   for (const auto& [position, dying] : letters_->dying)
     if (dying.failed_times == 0)
-      return Range{std::min(span.first, position),
-                   std::max(span.end, letters_->dying.rbegin()->first + 1)};
+      return range_around(span, {position, letters_->dying.rbegin()->first + 1});
   return span.end == 0 ? std::nullopt : std::optional(span);
 }
 
@@ -423,20 +340,15 @@ std::size_t DeadLetterSender::memory_bytes() const {
 void DeadLetterSender::check_invariants() const {
   if (!letters_) return;
   const Letters& all = *letters_;
-  std::size_t asked = 0;
   std::uint64_t body_bytes = 0;
-  for (const auto& [position, dying] : all.dying) {
-    asked += dying.asked;
-    body_bytes += dying.held.body_bytes;
-  }
-  WARREN_ASSERT(asked == all.asked && body_bytes == all.bytes);
+  for (const auto& [position, dying] : all.dying) body_bytes += dying.held.body_bytes;
+  WARREN_ASSERT(body_bytes == all.bytes);
   std::set<Position> waiting;
   for (const auto& [rank, position] : all.unsent) WARREN_ASSERT(waiting.insert(position).second);
-  if (all.retry)
-    for (const auto& [at, position] : *all.retry) WARREN_ASSERT(waiting.insert(position).second);
-  WARREN_ASSERT(waiting.size() == (state_.settings->delays ? 0 : all.dying.size() - asked));
-  for (const Position position : waiting)
-    WARREN_ASSERT(all.dying.contains(position) && !all.dying.at(position).asked);
+  for (const auto& [at, position] : state_.outbox().paused_letters())
+    WARREN_ASSERT(waiting.insert(position).second);
+  WARREN_ASSERT(waiting.size() + under_way() == (state_.settings->delays ? 0 : all.dying.size()));
+  for (const Position position : waiting) WARREN_ASSERT(all.dying.contains(position));
 }
 
 }  // namespace warren::broker

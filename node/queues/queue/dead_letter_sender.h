@@ -1,6 +1,6 @@
 #pragma once
-// Sends a queue's dead letters, and keeps each message until its dead letter is safe.
-// Owned by UnreadyMessages.
+// Keeps a queue's dying messages until their dead letters are safe, and gives these to the Outbox
+// in their order. Owned by UnreadyMessages.
 
 #include <cstddef>
 #include <cstdint>
@@ -14,16 +14,16 @@
 
 #include "base/bound.h"
 #include "node/queues/queue/dead_letter_backlog.h"
-#include "node/queues/queue/due_index.h"
+#include "node/queues/queue/once/outbox.h"
 #include "node/queues/queue/queue_state.h"
 #include "node/queues/queue/unready/message_state.h"
 
 namespace warren::broker {
 
 /// A message is dying while its dead letter has not been sent, or has not arrived.
-/// Invariant: each dying message is either in the backlog or in `dying`. In the second case the
-/// host has it, or it is in `unsent`, or it is once in `retry`. A delayed message is in neither of
-/// these two, since DelaySchedule decides when it is sent again.
+/// Invariant: each dying message is either in the backlog or in `dying`. In the second case it is
+/// under way, paused in the outbox, or in `unsent`. A due message is only kept here, and
+/// DelaySchedule sends it.
 class DeadLetterSender {
  public:
   static constexpr MessageState kState = MessageState::dying;
@@ -55,12 +55,8 @@ class DeadLetterSender {
     state_.has_unflushed_letters = false;
     state_.host.flush_dead_letters();
   }
-  /// Gives a kept message to the host, which answers with on_answer(). A delayed message brings
-  /// the number of its transfer along.
-  void send_kept(Delivery delivery, TransferId transfer = {});
-  /// Returns false if no answer was awaited. The caller has to send a refused delayed message
-  /// again.
-  bool on_answer(Position p, bool accepted);
+  /// The outbox has ended the attempt of a dead letter, or a due message has arrived.
+  void on_answer(Position p, bool accepted);
   /// Ends the waits of refused dead letters, which may have another route by now.
   void retry_now();
   /// Returns true while a planned change of leader should wait for dead letters that it would
@@ -87,9 +83,11 @@ class DeadLetterSender {
     return letters_->bytes + (letters_->backlog ? letters_->backlog->all().bytes : 0);
   }
   /// The number of dead letters that the host has not answered yet.
-  std::size_t under_way() const { return letters_ ? letters_->asked : 0; }
-  /// A range that begins at the first dead letter that has never been refused, and holds all such
-  /// letters. Nothing if there is none.
+  std::size_t under_way() const {
+    return letters_ ? state_.outbox().under_way(TransferKind::letter) : 0;
+  }
+  /// A range that begins at the first dead letter whose route the next leader would not know, and
+  /// holds all such letters. Nothing if there is none.
   std::optional<Range> pending_span() const;
   /// Does not look into the backlog.
   bool lists(Position p) const { return letters_ && letters_->dying.contains(p); }
@@ -122,29 +120,23 @@ class DeadLetterSender {
   static constexpr Bound<std::size_t> kMostUnderWay{"letters under way", 16'384, 4};
   /// Further dying messages go into the backlog.
   static constexpr Bound<std::size_t> kDyingListed{"listed letters", 1024, 2};
-  static constexpr Millis kFirstRetry = 1'000;  ///< doubled each time, up to 64 s
 
   struct Dying {
     Held held;
     DeathReason reason;
-    bool asked{false};             ///< the host has it and will answer
     std::uint8_t failed_times{0};  ///< saturates
     bool sent_once{false};         ///< it is counted as a dead letter of the default strategy
-    TransferId transfer{};
-    std::uint64_t rank{0};  ///< the order of the deaths with the default strategy; else 0
+    std::uint64_t rank{0};         ///< the order of the deaths with the default strategy; else 0
   };
   struct Letters {
     std::map<Position, Dying> dying;
     std::uint64_t bytes{0};                               ///< of `dying`
-    std::size_t asked{0};                                 ///< of `dying`
     std::set<std::pair<std::uint64_t, Position>> unsent;  ///< by rank
     std::uint64_t last_rank{0};
-    std::unique_ptr<DueIndex> retry;             ///< by steady time; null: none
     std::unique_ptr<DeadLetterBacklog> backlog;  ///< null: none
     Tally excess;  ///< of the messages that add_unsent() has taken with the reason maxlen
     LogIndex refused_at{0};
-    bool awaits_commit{false};  ///< of a decision, during a pump
-    Millis paused_until{0};     ///< steady; see delays_hand_over()
+    Millis paused_until{0};  ///< steady; see delays_hand_over()
   };
 
   Letters& letters() {
@@ -155,19 +147,15 @@ class DeadLetterSender {
   bool is_paused() const;
   void count_death(DeathReason reason);
   void take_out(const Dying& dying);
-  bool is_numbered(const Held& held) const;
-  void decide(Dying& dying);
-  bool awaits_decision(Dying& dying);
-  const Run* open_to_send(const Held& held);
-  void send_once(Dying dying, const Run& run);
+  std::optional<Outgoing> open_to_send(const Held& held, DeathReason reason);
+  void send(Dying dying, const Outgoing& letter);
   void add_unsent(const Held& held, DeathReason reason);
   void list_unsent(Dying dying);
   void list_again(Position p) { letters_->unsent.emplace(letters_->dying.at(p).rank, p); }
   void add_dying(const Dying& dying);
   Dying forget_dying(std::map<Position, Dying>::iterator it);
   void refill_from_backlog();
-  void send_window();
-  void send_in_order();
+  void send_unsent();
 
   QueueState& state_;
   std::unique_ptr<Letters> letters_;  ///< null: the queue has had no dead letter lately

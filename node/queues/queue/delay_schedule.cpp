@@ -6,8 +6,6 @@
 
 #include "base/bound.h"
 #include "node/message/copy_record.h"
-#include "node/queues/queue/delays/stored_route.h"
-#include "node/queues/queue/once/transfer_numbers.h"
 
 namespace warren::broker {
 
@@ -20,15 +18,6 @@ constexpr Bound<std::size_t> kReadAhead{"due messages", 64, 1};
 constexpr Bound<std::size_t> kDecidedAhead{"decided due messages", 512, 1};
 constexpr Millis kClockCheck = 10'000;  // the wall clock may be set
 constexpr Millis kClockLead = 5'000;    // by which a former leader's clock may have been ahead
-
-void log_route(Ledger& ledger, TargetLines& lines, Position p) {
-  std::string route = lines.route_to_store(p);
-  codec::Returns returns = ledger.failures(p);
-  if (route.empty() && !returns.headers.empty()) route = StoredRoute::kMark;
-  if (route == returns.headers) return;
-  returns.headers = std::move(route);
-  ledger.set_failures(p, std::move(returns));
-}
 
 }  // namespace
 
@@ -69,23 +58,14 @@ std::optional<Position> DelaySchedule::take_next_due() {
   if (next == nullptr) return std::nullopt;
   const DelayPlace place = next->place;
   move_to(DelayStage::routing, place);
-  lines_.add(place.position(), place.due_ms(), state_.ledger.failures(place.position()).headers);
-  decide(place.position());
+  lines().add(place.position(), place.due_ms(), state_.ledger.failures(place.position()).headers);
+  state_.outbox().decide(place.position());
   return place.position();
 }
 
-/// Returns the number of the message's transfer, which is logged if it is new.
-TransferId DelaySchedule::decide(Position p) {
-  if (!state_.leads || !state_.ledger.logged(p)) return {};
-  return state_.transfer_numbers().decide(p, state_.ledger.failures(p));
-}
-
-void DelaySchedule::on_answer(Position p, bool accepted) {
-  if (!accepted) {
-    lines_.end_attempt(p);
-    return log_route(state_.ledger, lines_, p);
-  }
-  index_.take({DelayStage::routing, lines_.remove(p), p});
+void DelaySchedule::on_arrival(Position p, Millis due_ms) {
+  sender_.on_answer(p, true);
+  index_.take({DelayStage::routing, due_ms, p});
 }
 
 void DelaySchedule::pump() {
@@ -98,15 +78,14 @@ void DelaySchedule::pump() {
     }
     forget(has_too_many_keys() ? remembered_.oldest() : remembered_.first_to_expire().position);
   }
-  while (lines_.next_slow_time().value_or(kNeverDue) <= state_.now_steady && state_.has_time()) {
-    const Position p = lines_.take_slow();
-    log_route(state_.ledger, lines_, p);
-    state_.pay(kDueMessageCost + std::ssize(lines_.awaited_by(p)) * kStoredStopCost);
+  while (lines().next_slow_time().value_or(kNeverDue) <= state_.now_steady && state_.has_time()) {
+    const Position p = lines().take_slow();
+    state_.outbox().log_route(p, TransferKind::due);
+    state_.pay(kDueMessageCost + std::ssize(lines().awaited_by(p)) * kStoredStopCost);
   }
-  while (sender_.under_way() + in_doubt < kWindow && state_.has_time() && send_next())
+  while (under_way() + in_doubt < kWindow && state_.has_time() && send_next())
     state_.pay(kDueMessageCost);
-  state_.waits |=
-      in_doubt != 0 && sender_.under_way() + in_doubt >= kWindow;  // else answers end it
+  state_.waits |= in_doubt != 0 && under_way() + in_doubt >= kWindow;  // else answers end it
   log_remembered();
 }
 
@@ -118,8 +97,8 @@ bool DelaySchedule::send_next() {
     for (std::size_t n = 0; n < count; ++n) read_ahead(positions[n]);
     return false;
   };
-  if (const auto again = lines_.next(state_.now_steady, 1); !again.empty())
-    return send_due(again.front()) || wait_for(lines_.next(state_.now_steady, kReadAhead));
+  if (const auto again = lines().next(state_.now_steady, 1); !again.empty())
+    return send_due(again.front()) || wait_for(lines().next(state_.now_steady, kReadAhead));
   // The messages that are due together share the commit of their decisions.
   while (due_.size() < (state_.leads ? kDecidedAhead : kReadAhead)) {
     const std::optional<Position> next = take_next_due();
@@ -135,27 +114,17 @@ bool DelaySchedule::send_next() {
 /// Returns false if the body is not in memory, if this node's bindings or leadership are in doubt,
 /// if the leadership is about to move, or if the decision has not been committed.
 bool DelaySchedule::send_due(Position p) {
-  const bool again = sender_.lists(p);  // a queue had refused it
-  const Run* run = reader_.open(p);
-  if (run == nullptr || !state_.ledger.may_leave(*run) || state_.host.holds_back(state_.queue) ||
-      sender_.awaits_metadata())
-    return false;
-  const TransferId transfer = decide(p);
-  if (transfer && !state_.transfer_numbers().is_committed(p, transfer)) {
-    state_.ledger.hurry();
-    return false;
-  }
-  const BlockRef block = run->block;
-  const MessageView m(block->data() + run->base + state_.side.offset);
-  if (!again) {
-    const Held held = state_.held_of(m, p, 0, run->logged());
+  Outbox& outbox = state_.outbox();
+  const auto due = outbox.open(p, outbox.decide(p), reader_.open(p), state_.side);
+  if (!due || state_.host.holds_back(state_.queue) || sender_.awaits_metadata()) return false;
+  if (!sender_.lists(p)) {  // Otherwise a queue has refused it.
+    const Held held = state_.held_of(due->message, p, 0, due->is_logged);
     state_.ready.take(*state_.ready.next_from(p));
     state_.ready_bytes -= held.body_bytes;
     sender_.keep(held, DeathReason::expired, MessageState::ready);
-    if (state_.settings->remembers != 0) remember(m);
+    if (state_.settings->remembers != 0) remember(due->message);
   }
-  lines_.begin_attempt(p);
-  sender_.send_kept({0, p, m, &block, false, 0}, transfer);
+  outbox.send_due(*due);
   return true;
 }
 
@@ -166,9 +135,9 @@ Millis DelaySchedule::next_due(Millis now) const {
   // will schedule one.
   if (const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting); next && due_.empty())
     wait = next->place.due_ms() - state_.host.wall_ms();
-  if (const auto at = lines_.next_time()) wait = std::min(wait, *at - now);
-  if (wait <= 0 && (state_.waits || sender_.under_way() >= kWindow)) wait = kNeverDue;
-  if (const auto at = lines_.next_slow_time(); at && !is_damaged() && !state_.settings->passive)
+  if (const auto at = lines().next_time()) wait = std::min(wait, *at - now);
+  if (wait <= 0 && (state_.waits || under_way() >= kWindow)) wait = kNeverDue;
+  if (const auto at = lines().next_slow_time(); at && !is_damaged() && !state_.settings->passive)
     wait = std::min(wait, *at - now);
   if (!remembered_.empty())
     wait = std::min(wait, remembered_.first_to_expire().at - state_.host.wall_ms());
@@ -176,18 +145,17 @@ Millis DelaySchedule::next_due(Millis now) const {
 }
 
 std::size_t DelaySchedule::memory_bytes() const {
-  return sizeof *this + index_.memory_bytes() + lines_.memory_bytes() + remembered_.memory_bytes();
+  return sizeof *this + index_.memory_bytes() + remembered_.memory_bytes();
 }
 
 void DelaySchedule::charge_memory() {
   if (MemoryAccount* account = state_.host.delayed_messages_account())
-    charge_.set(*account, memory_bytes() + sender_.memory_bytes() + state_.ready.memory_bytes() +
-                              state_.ledger.repeats().memory_bytes());
+    charge_.set(*account, memory_bytes() + sender_.memory_bytes() + lines().memory_bytes() +
+                              state_.ready.memory_bytes() + state_.ledger.repeats().memory_bytes());
 }
 
 void DelaySchedule::dispose(Remains& remains) {
   index_.dispose(remains);
-  lines_.dispose(remains);
   remembered_.dispose(remains);
   due_.clear();
   charge_.clear();

@@ -15,7 +15,6 @@
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/deduplicator.h"
 #include "node/queues/queue/delays/delay_index.h"
-#include "node/queues/queue/delays/target_lines.h"
 #include "node/queues/queue/due_index.h"
 #include "node/queues/queue/queue_state.h"
 
@@ -68,9 +67,8 @@ class DelaySchedule {
   /// Sends a bounded number of due messages, and forgets expired keys.
   /// Requires: every message of the queue has been noted.
   void pump();
-  /// The targets have answered. Unless all have the message, it waits in their lines.
-  void on_answer(Position p, bool accepted);
-  TargetLines& lines() { return lines_; }
+  /// All targets have the message.
+  void on_arrival(Position p, Millis due_ms);
   /// The steady time at which a pump has work again, or kNeverDue.
   Millis next_due(Millis now) const;
   std::size_t memory_bytes() const;
@@ -92,8 +90,10 @@ class DelaySchedule {
   bool release(DelayPlace place);
 
  private:
+  /// They have the messages in the stage `routing`.
+  TargetLines& lines() const { return state_.outbox().lines(TransferKind::due); }
+  std::size_t under_way() const { return state_.outbox().under_way(TransferKind::due); }
   std::optional<Position> take_next_due();
-  TransferId decide(Position p);
   void move_to(DelayStage stage, DelayPlace place);
   bool send_next();
   bool send_due(Position p);
@@ -108,7 +108,6 @@ class DelaySchedule {
   BacklogReader& reader_;
   Deduplicator& deduplicator_;
   DelayIndex index_;
-  TargetLines lines_;          ///< has the messages in the stage `routing`
   Position inherited_end_{0};  ///< a former leader may have had the messages below it
   /// The wall time at which this node took over, from another leader or from a primary cluster.
   const Millis inherited_at_ms_{state_.host.wall_ms()};

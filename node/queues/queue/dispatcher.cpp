@@ -317,8 +317,13 @@ void Dispatcher::catch_up() {
 }
 
 void Dispatcher::on_dead_letter(Position p, bool accepted) {
-  if (unready_.outbox().on_answer(p, accepted) || !unready_.dead_letters().on_answer(p, accepted)) return;
-  if (DelaySchedule* delayed = enqueuer_.delayed()) delayed->on_answer(p, accepted);
+  const auto attempt = state_.outbox().end_attempt(p, accepted);
+  if (!attempt) return;
+  switch (attempt->kind) {
+    case TransferKind::letter: return unready_.dead_letters().on_answer(p, accepted);
+    case TransferKind::due: return accepted ? enqueuer_.delayed()->on_arrival(p, attempt->due_ms) : void();
+    case TransferKind::parcel: return unready_.outbox().on_answer(p, accepted);
+  }
 }
 
 Peeked Dispatcher::take(HolderId id, Position p,

@@ -10,7 +10,6 @@
 #include "node/queues/queue/grace/roster_keeper.h"
 #include "node/queues/queue/keys/message_groups.h"
 #include "node/queues/queue/once/commit_intake.h"
-#include "node/queues/queue/once/transfer_numbers.h"
 
 namespace warren::broker {
 
@@ -355,7 +354,7 @@ void Queue::pump_running() {
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());
-  if (const auto& numbers = dispatcher_.state().numbers) numbers->end_turn();
+  if (const auto& outbox = dispatcher_.state().kept_outbox) outbox->end_turn();
   if (const auto& groups = dispatcher_.state().groups) groups->end_turn();
   ledger_.pager().end_turn();
   const Millis at = dispatcher_.next_timer();
@@ -503,11 +502,16 @@ bool awaits_dead_letters(ServedQueue& served) {
 }
 
 TargetLines* target_lines_of(Queue& queue) {
-  DelaySchedule* const delayed = queue.over() ? nullptr : queue.dispatcher_.enqueuer().delayed();
-  return delayed == nullptr ? nullptr : &delayed->lines();
+  if (queue.over() || queue.dispatcher_.enqueuer().delayed() == nullptr) return nullptr;
+  return &queue.dispatcher_.state().outbox().lines(TransferKind::due);
 }
 
-TargetLines* parcel_lines_of(Queue& queue) { return queue.over() ? nullptr : queue.dispatcher_.unready().outbox().lines(); }
+Outbox* outbox_of(Queue& queue) { return queue.over() ? nullptr : queue.dispatcher_.state().kept_outbox.get(); }
+
+bool Queue::keeps(TransferKind kind) const {
+  if (kind == TransferKind::parcel) return !over() && dispatcher_.unready().count<MessageState::forwarding>() != 0;
+  return !over() && settings_->delays == (kind == TransferKind::due) && dead_letters() != 0;
+}
 
 void Queue::retry_dead_letters() {
   change([&] {
@@ -655,6 +659,7 @@ void Queue::check_invariants() const {
   if (over()) return;
   dispatcher_.check_invariants();
   if (!take_over_) dispatcher_.unready().outbox().check_invariants();
+  if (const Outbox* outbox = dispatcher_.state().kept_outbox.get()) outbox->check_invariants();
   if (take_over_ || settings_->delays) return;
   const QueueStats now = stats();
   WARREN_ASSERT(now.account.initial + now.account.received == now.account.departed() + now.ready + now.unacked);

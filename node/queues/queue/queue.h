@@ -56,6 +56,8 @@ class Queue final : public ServedQueue {
   const FormerConsumer* former_consumer() const { return dispatcher_.consumers().former(); }
   /// The number of messages that are kept until the dead letter targets have them.
   std::uint64_t dead_letters() const { return dispatcher_.unready().count<MessageState::dying>(); }
+  /// Whether messages of this kind wait here for other queues.
+  bool keeps(TransferKind kind) const;
   bool looked_at() override {
     changed_ = false;
     return true;
@@ -115,7 +117,7 @@ class Queue final : public ServedQueue {
   friend class Redefinition;
   friend bool awaits_dead_letters(ServedQueue& served);
   friend TargetLines* target_lines_of(Queue& queue);
-  friend TargetLines* parcel_lines_of(Queue& queue);
+  friend Outbox* outbox_of(Queue& queue);
 
   void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override;
   void suspend_node(std::uint64_t member, HolderId first) override;
@@ -191,7 +193,7 @@ class Queue final : public ServedQueue {
 bool awaits_dead_letters(ServedQueue& served);
 /// Null unless the queue is sending the messages of an exchange.
 TargetLines* target_lines_of(Queue& queue);
-/// Null unless the queue has had a commit lately.
-TargetLines* parcel_lines_of(Queue& queue);
+/// Null if the queue has ended, or has made no transfer.
+Outbox* outbox_of(Queue& queue);
 
 }  // namespace warren::broker

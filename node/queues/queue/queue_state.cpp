@@ -7,10 +7,12 @@
 #include "base/plumbing/hashes.h"
 #include "node/message/added_headers.h"
 #include "node/message/conversion.h"
+#include "node/message/copy_record.h"
 #include "node/message/delivery_mark.h"
 #include "node/queues/queue/backlog/backlog_logger.h"
+#include "node/queues/queue/delays/stored_route.h"
 #include "node/queues/queue/keys/message_groups.h"
-#include "node/queues/queue/once/transfer_numbers.h"
+#include "node/queues/queue/once/outbox.h"
 #include "node/queues/queue/publishing/run_splitter.h"
 #include "node/queues/queue/returns/blame.h"
 #include "node/queues/queue/returns/suspect_trials.h"
@@ -61,15 +63,19 @@ CountedDelivery::CountedDelivery(const Delivery& plain, QueueState& state, Use u
     : Delivery(plain) {
   constexpr WorkUnits kCopyCost = 1'000, kCopiedBytesPerUnit = 4;
   codec::Returns returns = state.ledger.failures(position);
+  if (returns.dead())
+    returns.headers = std::string(LetterRoute::decode(returns.headers).added_headers);
   if (state.marks_deliveries() && use != Use::listing &&
       may_have_message_id(message.props(), native_of(message)))
     returns.headers += encoded_mark(state.queue.def().uid, plain);
   const auto counts = ReturnCounts::decode(returns.count);
   delivery_count = counts.returns;
   failed_count = counts.failed;
-  copy_ = with_added_headers(message, returns.headers, use == Use::dead_letter ? counts.failed : 0);
+  const bool is_letter = use == Use::dead_letter;
+  copy_ = with_added_headers(message, returns.headers, is_letter ? counts.failed : 0, is_letter);
   if (!copy_) return;
-  state.pay(kCopyCost + std::ssize(copy_->bytes()) / kCopiedBytesPerUnit);
+  const bool has_body = !is_letter || !is_large_body(message.body_size());
+  state.pay(kCopyCost + (has_body ? std::ssize(copy_->bytes()) / kCopiedBytesPerUnit : 0));
   message = MessageView(copy_->data());
   block = &copy_;
 }
@@ -144,10 +150,9 @@ void QueueState::log_place_at_back(Position p) {
     ledger.set_failures(p, {.count = ledger.failures(p).count, .before = ledger.next()});
 }
 
-TransferNumbers& QueueState::transfer_numbers() {
-  if (!numbers)
-    numbers = std::make_unique<TransferNumbers>(queue.def().uid, ledger, host.wall_ms());
-  return *numbers;
+Outbox& QueueState::outbox() {
+  if (!kept_outbox) kept_outbox = std::make_unique<Outbox>(*this);
+  return *kept_outbox;
 }
 
 void QueueState::log_had_consumer() {

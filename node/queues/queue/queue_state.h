@@ -23,14 +23,15 @@ namespace warren::broker {
 
 class BacklogLogger;
 class MessageGroups;
+class Outbox;
 class SuspectTrials;
-class TransferNumbers;
 class UnreadyMessages;
 
 struct QueueState;
 
 /// The delivery of a message with the counts of its returns. If consumers have added headers, or
-/// the queue marks its deliveries, it owns a copy of the record that has them.
+/// the queue marks its deliveries, it owns a copy of the record that has them. The copy of a
+/// dead letter lacks a large body (see RecordChanges).
 class CountedDelivery : public Delivery {
  public:
   enum class Use : std::uint8_t { consumer, dead_letter, listing };
@@ -124,7 +125,7 @@ struct QueueState {
   void log_place_at_back(Position p);
   /// Whether the queue has a Raft group. The journal takes no marks, keys or transfers.
   bool logs_marks() const { return ledger.log() != nullptr && ledger.is_copy(); }
-  TransferNumbers& transfer_numbers();
+  Outbox& outbox();
   /// Whether the messages that leave get the header kDeliveryMarkHeader.
   bool marks_deliveries() const { return settings->deduplication_window_ms != 0; }
   /// Whether the queue has a deduplication window, or its log still has the fingerprints of one.
@@ -177,7 +178,7 @@ struct QueueState {
   ReadyIndex ready;
   std::unique_ptr<MessageGroups> groups;          ///< null unless the queue groups its messages
   std::unique_ptr<BacklogLogger> backlog_logger;  ///< null unless a backlog is being logged
-  std::unique_ptr<TransferNumbers> numbers;       ///< null until the first transfer
+  std::unique_ptr<Outbox> kept_outbox;            ///< null until the first transfer
   std::unique_ptr<SuspectTrials> trials;          ///< null unless a consumer has vanished lately
   DeliveryGate gate{settings->paused};
   DeliveryWindow window;

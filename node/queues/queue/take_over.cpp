@@ -6,7 +6,7 @@
 
 #include "base/bound.h"
 #include "base/plumbing/probe.h"
-#include "node/queues/queue/once/transfer_numbers.h"
+#include "node/queues/queue/once/outbox.h"
 
 namespace warren::broker {
 
@@ -203,7 +203,7 @@ std::size_t TakeOver::place_returned(QueueState& state, std::size_t most) {
     const codec::Returns& returns = run->returns;
     const bool in_place = keep_their_places(state, returns);
     returned_ = in_place ? run->end() - 1 : p;
-    if (returns.tenure != 0) state.transfer_numbers().inherit({p, returns, returned_ + 1 - p});
+    if (returns.tenure != 0) state.outbox().inherit({p, returns, returned_ + 1 - p});
     if (in_place || not_ready_.contains(p)) continue;
     const bool due = returns.until <= state.host.wall_ms();
     not_ready_.insert(p, p + 1);

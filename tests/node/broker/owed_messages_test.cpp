@@ -332,8 +332,8 @@ TEST_F(OwedMessagesTest, CommitsWaitInOrderForARefusingTargetAndDelayNoOther) {
   for (const char* body : {"a", "b"}) commit(body);
   EXPECT_EQ(ready("failed"), 2U);
   const auto anchor = broker_->queues().queue(uid("failed"));
-  EXPECT_EQ(parcel_lines_of(*anchor)->owed_to(uid("copies")), 2U);
-  EXPECT_EQ(parcel_lines_of(*anchor)->owed_to(uid("jobs")), 0U);
+  EXPECT_EQ(outbox_of(*anchor)->owed_to(uid("copies")), 2U);
+  EXPECT_EQ(outbox_of(*anchor)->owed_to(uid("jobs")), 0U);
   anchor->check_invariants();
   set_refusing("copies", false);
   commit("c");

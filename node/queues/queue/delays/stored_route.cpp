@@ -27,4 +27,22 @@ std::optional<StoredRoute> StoredRoute::decode(std::string_view bytes) {
   return route;
 }
 
+std::string LetterRoute::encode() const {
+  std::string out(StoredRoute::kMark);
+  put_varint(out, awaited.size());
+  for (const std::uint64_t uid : awaited) put_varint(out, uid);
+  return out.append(added_headers);
+}
+
+LetterRoute LetterRoute::decode(std::string_view bytes) {
+  if (!bytes.starts_with(StoredRoute::kMark)) return {{}, bytes};
+  ByteReader in(bytes.substr(StoredRoute::kMark.size()));
+  LetterRoute route;
+  for (std::uint64_t left = take_varint(in); left > 0 && in.ok(); --left)
+    route.awaited.push_back(take_varint(in));
+  if (!in.ok()) return {};
+  route.added_headers = bytes.substr(bytes.size() - in.remaining());
+  return route;
+}
+
 }  // namespace warren::broker

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/bound.h"
-#include "node/message/added_headers.h"
 #include "node/queues/queue/delays/stored_route.h"
 
 namespace warren::broker {
@@ -14,8 +13,6 @@ namespace {
 constexpr Millis kShortestLinePause = 25, kUnknownLinePause = 100, kLongestLinePause = 3'200;
 constexpr Bound<Millis> kOutageLinePause{"pause of a line", 800, 100};
 constexpr Millis kSlowAttempt = 250;
-// The limit bounds the memory of each copy, and the rows of a checkpoint.
-constexpr std::size_t kStoredRoutesBytesMax = std::size_t{16} << 20, kStoredRouteOverhead = 96;
 
 bool has_stop_at(std::span<const TargetLines::Stop> route, TargetLines::Target target) {
   return std::ranges::binary_search(route, target, {}, &TargetLines::Stop::target);
@@ -55,13 +52,6 @@ void TargetLines::leave(Position p, Target target) {
   }
 }
 
-void TargetLines::count_stored(Message& message, std::string_view stored_route) {
-  stored_bytes_ -= message.stored_bytes;
-  message.stored_bytes = static_cast<std::uint32_t>(
-      stored_route.empty() ? 0 : stored_route.size() + kStoredRouteOverhead);
-  stored_bytes_ += message.stored_bytes;
-}
-
 void TargetLines::count_owed(const Stop& stop, bool adds) {
   if (stop.has_accepted) return;
   std::uint64_t& owed = owed_[stop.queue_uid];
@@ -89,7 +79,6 @@ void TargetLines::add(Position p, Millis due_ms, std::string_view stored_route) 
   replace_route(message, std::move(stored->stops));
   message.has_arrived = stored->has_arrived;
   message.is_inherited = true;
-  count_stored(message, stored_route);
 }
 
 bool TargetLines::awaits(const Message& message, const Stop& stop) {
@@ -128,21 +117,16 @@ void TargetLines::end_attempt(Position p) {
   unwatch(p, message);
 }
 
-std::string TargetLines::route_to_store(Position p) {
-  Message& message = messages_.at(p);
-  if (message.stored_bytes == 0 && stored_bytes_ >= kStoredRoutesBytesMax) return {};
+std::string TargetLines::route_to_store(Position p) const {
+  const Message& message = messages_.at(p);
   StoredRoute route{message.has_arrived, message.route};
   std::erase_if(route.stops, [&](const Stop& stop) { return !awaits(message, stop); });
-  std::string stored = route.stops.empty() ? std::string() : route.encode();
-  if (stored.size() > kAddedHeadersBytesMax) stored.clear();
-  count_stored(message, stored);
-  return stored;
+  return route.stops.empty() ? std::string() : route.encode();
 }
 
 Millis TargetLines::remove(Position p) {
   set_route(p, {}, false);
   const auto node = messages_.extract(p);
-  count_stored(node.mapped(), {});
   unwatch(p, node.mapped());
   return node.mapped().due_ms;
 }
@@ -272,7 +256,8 @@ std::size_t TargetLines::memory_bytes() const {
   constexpr std::size_t kTreeNode = 5 * sizeof(void*);
   return messages_.size() * (kTreeNode + sizeof(Message)) +
          lines_.size() * (2 * kTreeNode + sizeof(Line)) +
-         places_ * (kTreeNode + sizeof(DueIndex::Entry) + sizeof(Stop)) + stored_bytes_;
+         places_ * (kTreeNode + sizeof(DueIndex::Entry) +
+                    2 * sizeof(Stop));  // a stop is also in the ledger
 }
 
 /// A line that awaits no answer must be on the agenda, or its messages would wait forever.

@@ -1,6 +1,6 @@
 #pragma once
 // Keeps the order of a source's due messages, or of its parcels, for each queue that has refused
-// one of them. Pure. Owned by a DelaySchedule or a CommitOutbox. All times are steady times, except
+// one of them. Pure. Owned by an Outbox. All times are steady times, except
 // for the due times, which only give the order.
 
 #include <cstddef>
@@ -51,8 +51,8 @@ class TargetLines {
   void begin_attempt(Position p) { messages_.at(p).is_under_way = true; }
   /// The message has not reached all its targets.
   void end_attempt(Position p);
-  /// Returns the encoded StoredRoute that the log should have, or no bytes if none can be stored.
-  std::string route_to_store(Position p);
+  /// Returns the encoded StoredRoute that the log should have, or no bytes if no queue is awaited.
+  std::string route_to_store(Position p) const;
   /// The time from which take_slow() may be called.
   std::optional<Millis> next_slow_time() const;
   /// Returns a message whose attempt takes so long that its route should be stored before the end.
@@ -67,6 +67,7 @@ class TargetLines {
   bool awaits_unavailable(Position p) const;
   /// The number of routed messages that the queue has not accepted yet.
   std::uint64_t owed_to(std::uint64_t queue_uid) const;
+  const std::map<std::uint64_t, std::uint64_t>& owed() const { return owed_; }
   std::size_t memory_bytes() const;
   void check_invariants() const;
   void dispose(Remains& remains);
@@ -90,10 +91,9 @@ class TargetLines {
  private:
   struct Message {
     Millis due_ms{0};
-    Millis slow_at{0};              ///< its key in `watched_`, or 0
-    std::vector<Target> lines;      ///< ascending
-    std::vector<Stop> route;        ///< by ascending target
-    std::uint32_t stored_bytes{0};  ///< its share of `stored_bytes_`
+    Millis slow_at{0};          ///< its key in `watched_`, or 0
+    std::vector<Target> lines;  ///< ascending
+    std::vector<Stop> route;    ///< by ascending target
     bool is_under_way{false};
     bool takes_new_targets{true};
     bool has_arrived{false};   ///< in some queue
@@ -116,7 +116,6 @@ class TargetLines {
   void unwatch(Position p, Message& message);
   void count_owed(const Stop& stop, bool adds);
   void replace_route(Message& message, std::vector<Stop> route);
-  void count_stored(Message& message, std::string_view stored_route);
 
   std::map<Position, Message> messages_;
   std::map<Target, Line> lines_;
@@ -124,7 +123,6 @@ class TargetLines {
   std::set<std::pair<Millis, Target>> agenda_;   ///< by `paused_until`; lines that await no answer
   std::set<std::pair<Millis, Position>> watched_;  ///< attempts whose route may have changed
   std::size_t places_{0};                          ///< of all messages in all lines
-  std::size_t stored_bytes_{0};  ///< the most memory that the stored routes take in a ledger
 };
 
 }  // namespace warren::broker

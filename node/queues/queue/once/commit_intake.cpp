@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/queues/queue/once/transfer_numbers.h"
+#include "node/queues/queue/once/outbox.h"
 
 namespace warren::broker {
 namespace {
@@ -70,7 +70,7 @@ LogIndex CommitIntake::log(PublishBatch& batch, const RecordRef& record,
   const Scan scan = scan_records(*batch.block, {&record, 1});
   CommitOutbox::Parcel parcel{piece.commit,
                               static_cast<std::uint32_t>(scan.bodies.bytes),
-                              state_.transfer_numbers().decide(),
+                              state_.outbox().numbers().decide(),
                               {},
                               piece.is_by_operator};
   codec::RecordAnnex annex{.marks = marks_of(taken, p)};

@@ -5,7 +5,6 @@
 
 #include "base/bound.h"
 #include "base/plumbing/probe.h"
-#include "node/queues/queue/once/transfer_numbers.h"
 #include "node/queues/queue/unready/unready_messages.h"
 
 namespace warren::broker {
@@ -53,7 +52,7 @@ void CommitOutbox::add(Position p, Parcel parcel, bool decides, LogIndex index, 
   ++all.decided;
   commit.decided_at = index;
   commit.decision = std::move(block);
-  for (const Position each : commit.parcels) all.lines.add(each, static_cast<Millis>(p), {});
+  for (const Position each : commit.parcels) lines().add(each, static_cast<Millis>(p), {});
   all.due.insert(all.due.end(), p);
 }
 
@@ -137,7 +136,7 @@ void CommitOutbox::flush_open() {
 /// a target gets them in their order.
 bool CommitOutbox::send_next() {
   Open& all = *open_;
-  if (const auto again = all.lines.next(state_.host.steady_ms(), 1); !again.empty())
+  if (const auto again = lines().next(state_.host.steady_ms(), 1); !again.empty())
     return send(again.front(), false);
   if (all.due.empty()) return false;
   const Position last = *all.due.begin();
@@ -154,52 +153,43 @@ bool CommitOutbox::send(Position p, bool is_first_attempt) {
     state_.waits = true;
     return false;
   }
-  BlockRef block = p == commit.parcels.back() ? std::move(commit.decision) : nullptr;
-  std::size_t offset = 0;
-  if (!block) {
+  std::optional<Outgoing> parcel;
+  if (p == commit.parcels.back() && commit.decision) {
+    const MessageView message(commit.decision->data());
+    parcel = Outgoing{p, {}, std::move(commit.decision), message};
+  } else {
     const Run* const run = ledger.open(open_->cursor, p);
     ledger.pager().set_spared(run == nullptr);
-    state_.waits |= run == nullptr;
-    if (run == nullptr) return false;
-    block = run->block;
-    offset = run->base + open_->cursor.offset;
+    parcel = state_.outbox().open(p, {}, run, open_->cursor);
+    if (!parcel) return false;
   }
-  const TransferTicket ticket{open_->parcels.at(p).transfer, &state_.transfer_numbers()};
-  Delivery parcel{0, p, MessageView(block->data() + offset), &block};
-  parcel.ticket = &ticket;
+  parcel->id = open_->parcels.at(p).transfer;
   const bool is_prompt = is_first_attempt && commit.decided_at != 0;
-  if (state_.host.send_parcel(state_.queue, parcel, {open_->lines, commit.returned, is_prompt}))
-    return true;
+  if (state_.outbox().send_parcel(*parcel, {commit.returned, is_prompt})) return true;
   state_.wants_pump = state_.had_its_turn = true;
   return false;
 }
 
-bool CommitOutbox::on_answer(Position p, bool has_arrived) {
-  if (!open_ || !open_->parcels.contains(p)) return false;
+void CommitOutbox::on_answer(Position p, bool has_arrived) {
   Open& all = *open_;
   const std::uint64_t id = all.parcels.at(p).commit;
   Commit& commit = all.commits.at(id);
   WARREN_ASSERT(commit.stage == Stage::decided);
-  state_.wants_pump = true;
   const std::size_t count = commit.parcels.size();
   if (commit.attempted < count && commit.parcels[commit.attempted] == p &&
       ++commit.attempted < count)
     all.due.insert(commit.parcels.back());
   if (has_arrived) {
-    all.lines.remove(p);
-    if (++commit.arrived < count) return true;
+    if (++commit.arrived < count) return;
     if (commit.refused_at) --all.refused;
     all.deadlines.erase(id);
-    end(id, Stage::arrived);
-    return true;
+    return end(id, Stage::arrived);
   }
-  all.lines.end_attempt(p);
   if (!commit.refused_at) {
     commit.refused_at = state_.host.steady_ms();
     ++all.refused;
   }
-  all.lines.awaits_unavailable(p) ? answer(commit, false) : limit_wait(id, commit);
-  return true;
+  lines().awaits_unavailable(p) ? answer(commit, false) : limit_wait(id, commit);
 }
 
 // ---- commits end --------------------------------------------------------------------------------
@@ -258,7 +248,7 @@ void CommitOutbox::remove_ended() {
     settle(parcel.mapped(), has_arrived);
     all.bytes -= parcel.mapped().bytes;
     state_.ledger.remove_range(parcel.key(), parcel.key() + 1, parcel.mapped().bytes);
-    state_.transfer_numbers().finish(parcel.mapped().transfer);
+    state_.outbox().numbers().finish(parcel.mapped().transfer);
     if (commit->second.removed != commit->second.parcels.size()) continue;
     if (has_arrived) --all.decided;
     answer(commit->second, !commit->second.has_returned);
@@ -293,7 +283,7 @@ Millis CommitOutbox::next_due() const {
   constexpr Millis kDeletionReviewMs = 100;
   if (!open_) return kNeverDue;
   const Millis now = state_.host.steady_ms();
-  Millis due = open_->lines.next_time().value_or(kNeverDue);
+  Millis due = lines().next_time().value_or(kNeverDue);
   if (due <= now && (state_.waits || state_.had_its_turn)) due = kNeverDue;
   if (open_->deleted_by != 0 && open_->decided != 0)
     due = std::max(open_->deleted_by, now + kDeletionReviewMs);
@@ -328,7 +318,7 @@ std::uint64_t CommitOutbox::decided_below(Position end, bool with_refused) const
 
 std::size_t CommitOutbox::memory_bytes() const {
   constexpr std::size_t kParcelBytes = 448;  // with its commit
-  return open_ ? sizeof(Open) + count() * kParcelBytes + open_->lines.memory_bytes() : 0;
+  return open_ ? sizeof(Open) + count() * kParcelBytes : 0;
 }
 
 void CommitOutbox::shrink() {
@@ -338,14 +328,11 @@ void CommitOutbox::shrink() {
 
 /// The rest stays for close().
 void CommitOutbox::dispose(Remains& remains) {
-  if (!open_) return;
-  remains.take(open_->parcels);
-  open_->lines.dispose(remains);
+  if (open_) remains.take(open_->parcels);
 }
 
 void CommitOutbox::check_invariants() const {
   if (!open_) return;
-  open_->lines.check_invariants();
   std::uint64_t parcels = 0, decided = 0, refused = 0;
   for (const auto& [id, commit] : open_->commits) {
     const std::size_t size = commit.parcels.size();

@@ -11,7 +11,7 @@
 #include <set>
 #include <vector>
 
-#include "node/queues/queue/delays/target_lines.h"
+#include "node/queues/queue/once/outbox.h"
 #include "node/queues/queue/queue_state.h"
 #include "node/queues/queue/unready/message_state.h"
 
@@ -19,15 +19,6 @@ namespace warren::broker {
 
 /// Holds the deliveries that unfinished commits settle. No session has this holder.
 inline constexpr HolderId kCommitHolder = ~HolderId{0} - 2;
-
-/// Accompanies a parcel that its queue gives to the host.
-struct ParcelAttempt {
-  TargetLines& lines;
-  /// The host adds the origins of the messages whose target is deleted.
-  std::vector<Position>& returned;
-  /// The parcel has waited neither for a target nor for a leader.
-  bool is_prompt;
-};
 
 /// A commit is *staged* until its last parcel is logged, and *decided* from then on.
 /// Invariant: the settled deliveries of a parcel stay with kCommitHolder for as long as it exists.
@@ -69,9 +60,8 @@ class CommitOutbox {
     if (open_) [[unlikely]]
       flush_open();
   }
-  /// An attempt has ended. Returns false unless the message is a parcel.
-  bool on_answer(Position p, bool has_arrived);
-  TargetLines* lines() { return open_ ? &open_->lines : nullptr; }
+  /// The outbox has ended the attempt of a parcel.
+  void on_answer(Position p, bool has_arrived);
   /// A steady time, or kNeverDue.
   Millis next_due() const;
   /// The queue is deleted, or has another leader. Answers the waiting batches.
@@ -119,7 +109,6 @@ class CommitOutbox {
   struct Open {
     std::map<Position, Parcel> parcels;
     std::map<std::uint64_t, Commit> commits;
-    TargetLines lines;       ///< has the decided parcels that have not arrived
     std::set<Position> due;  ///< the last parcels of the commits that can begin a first attempt
     /// The steady times at which a staged commit is given up, or a refused one answers its client.
     std::map<std::uint64_t, Millis> deadlines;
@@ -132,6 +121,8 @@ class CommitOutbox {
   };
 
   Open& open();
+  /// They have the decided parcels that have not arrived.
+  TargetLines& lines() const { return state_.outbox().lines(TransferKind::parcel); }
   Commit& commit_of(Position p) const { return open_->commits.at(open_->parcels.at(p).commit); }
   void flush_open();
   bool expects_deletion() const;

@@ -1,6 +1,6 @@
 #pragma once
 // Numbers the decisions of a queue's leader to pass messages on to other queues. Owned by the
-// queue's QueueState.
+// queue's Outbox.
 
 #include <cstdint>
 #include <map>
@@ -44,12 +44,6 @@ class TransferNumbers {
   ByTenure open_;
   ByTenure unlogged_, uncommitted_;  ///< open numbers whose messages have been removed
   LogIndex committed_at_{0};         ///< for `uncommitted_`
-};
-
-/// Accompanies a Delivery that leaves its queue as a transfer.
-struct TransferTicket {
-  TransferId id;
-  const TransferNumbers* numbers;
 };
 
 }  // namespace warren::broker

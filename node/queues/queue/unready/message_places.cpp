@@ -3,7 +3,7 @@
 namespace warren::broker {
 
 std::size_t MessagePlaces::memory_bytes() const {
-  std::size_t bytes = 0;
+  std::size_t bytes = state_.kept_outbox ? state_.kept_outbox->memory_bytes() : 0;
   each_place(*this, [&bytes](const auto& place) { bytes += place.memory_bytes(); });
   return bytes;
 }
@@ -12,10 +12,14 @@ void MessagePlaces::shrink() {
   each_place(*this, [](auto& place) {
     if constexpr (requires { place.shrink(); }) place.shrink();
   });
+  if (state_.kept_outbox && !state_.settings->delays &&
+      count<MessageState::dying, MessageState::forwarding>() == 0)
+    state_.kept_outbox->shrink();
 }
 
 void MessagePlaces::dispose(Remains& remains) {
   each_container(*this, [&remains](auto& place) { place.dispose(remains); });
+  if (state_.kept_outbox) state_.kept_outbox->dispose(remains);
 }
 
 void MessagePlaces::check_invariants() const {
