@@ -204,6 +204,7 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
   if (facts.groups && facts.groups->look_ahead.tally.without_key != 0 && !facts.groups->look_ahead.tally.suggests_mistake())
     notes.push_back(missing_key_text(facts.groups->look_ahead));
   for (auto& note : deduplication_notes(stats.account)) notes.push_back(std::move(note));
+  for (auto& note : debt_notes(call, queue.def().uid)) notes.push_back(std::move(note));
   if (stats.waiting_commits != 0)
     why.reasons.push_back(fmt::format("{} committed transactions wait here for a target queue that is unavailable; their deliveries count as unacknowledged", stats.waiting_commits));
   bool is_sound = why.reasons.empty() && discs.warning.empty();

@@ -1,6 +1,7 @@
 #include "node/control/queue_facts.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "node/app/app.h"
 #include "node/broker/client.h"
@@ -65,6 +66,25 @@ std::string hold_text(const broker::PublishHolds& holds, metadata::QueueUid queu
 }
 
 }  // namespace
+
+std::vector<std::string> debt_notes(const AdminCall& call, metadata::QueueUid uid) {
+  constexpr std::size_t kMostNotes = 10;
+  const auto queue = call.broker().queues().queue(uid);
+  const broker::Outbox* const outbox = queue ? broker::outbox_of(*queue) : nullptr;
+  if (outbox == nullptr) return {};
+  std::map<broker::TransferKind, std::vector<std::string_view>> ways;
+  for (const broker::WayRow& way : broker::kTransferWays)
+    if (way.kind) ways[*way.kind].push_back(way.plural);
+  std::vector<std::string> notes;
+  for (const auto& [kind, names] : ways)
+    for (const auto& [target, count] : outbox->debts(kind))
+      if (const auto* def = call.broker().catalogue().find_queue(target);
+          def != nullptr && notes.size() < kMostNotes)
+        notes.push_back(fmt::format("it keeps {} for queue '{}' in vhost '{}' ({})",
+                                    count == 1 ? "1 message" : fmt::format("{} messages", count),
+                                    def->name, def->vhost, fmt::join(names, ", ")));
+  return notes;
+}
 
 std::string reached_limit(const broker::QueueSettings& settings, const broker::QueueStats& stats) {
   if (settings.overflow == broker::Overflow::drop_head) return {};

@@ -7,6 +7,7 @@
 #include "node/bridges/bridges.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/queue_groups.h"
+#include "node/queues/queue/queue.h"
 #include "node/runtime/node.h"
 #include "node/runtime/own_call.h"
 #include "node/standby/link/fitness.h"
@@ -40,10 +41,13 @@ bool all_queues_passive(broker::Broker& broker) {
   });
 }
 
-/// Whether a queue holds an atomic commit that has not reached all its targets.
-bool has_commits_under_way(const broker::Broker& broker) {
-  return std::ranges::any_of(broker.queues().served(), [](const auto& entry) {
-    return entry.second->stats().parcel_bytes != 0;
+/// Whether a queue keeps a message for another one in a form that the standby does not copy.
+bool has_uncopied_transfers(const broker::Broker& broker) {
+  return std::ranges::any_of(broker.queues().served(), [&broker](const auto& entry) {
+    const auto queue = broker.queues().queue(entry.first);
+    return queue && std::ranges::any_of(broker::kTransferWays, [&queue](const broker::WayRow& way) {
+             return way.kind && !broker::is_copied_in_transit(*way.kind) && queue->keeps(*way.kind);
+           });
   });
 }
 
@@ -173,7 +177,7 @@ json::object NodeSite::describe(bool count) {
       suspects.emplace_back(member.name);
   const bool quiet = count && site().passive() && !has_clients() && all_queues_passive(broker) &&
                      app_.queue_groups().bytes_in_flight() == 0 &&
-                     broker.queues().sender().under_way() == 0 && !has_commits_under_way(broker);
+                     broker.queues().sender().under_way() == 0 && !has_uncopied_transfers(broker);
   return {{"port", port()},
           {"revision", site().revision},
           {"quiet", quiet},
