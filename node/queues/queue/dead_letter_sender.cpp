@@ -237,41 +237,46 @@ Millis DeadLetterSender::next_retry() const {
 // ---- refused publishes --------------------------------------------------------------------------
 
 /// The next leader would get the publish again. The messages are therefore logged as dying ones,
-/// in a record that notes the refusal. A due message is not, because its record would
-/// make the queue take its repetition for a duplicate.
-void DeadLetterSender::bury_refused(PublishBatch& batch, std::span<const RecordRef> records,
-                                    bool is_all) {
-  Ledger& ledger = state_.ledger;
-  const Scan scan = scan_records(*batch.block, records);
-  const auto message_of = [&batch](const RecordRef& record) {
-    return MessageView(batch.block->data() + record.offset);
-  };
-  const bool has_heirs = state_.leads && ledger.log()->has_other_members();
-  if (!has_heirs || scan.source || letters().excess.count + records.size() > kMostUnderWay) {
-    if (has_heirs && !ledger.may_leave()) return;
-    state_.counters().dead_lettered[DeathReason::maxlen] += records.size();
-    for (const RecordRef& record : records)
-      state_.host.dead_letter(state_.queue, {0, 0, message_of(record), &batch.block},
-                              DeathReason::maxlen);
-    state_.has_unflushed_letters = true;
-    return;
-  }
-  codec::RecordAnnex annex;
-  std::vector<Held> refused;
+/// in the record of the admitted ones, which notes the refusal. A due message is not, because its
+/// record would make the queue take its repetition for a duplicate.
+bool DeadLetterSender::bury_refused(PublishBatch& batch, std::span<const RecordRef> records) {
+  const bool has_heirs = state_.leads && state_.ledger.log()->has_other_members();
+  if (has_heirs && !scan_records(*batch.block, records).source &&
+      letters().excess.count + records.size() <= kMostUnderWay)
+    return false;
+  if (has_heirs && !state_.ledger.may_leave()) return true;
+  state_.counters().dead_lettered[DeathReason::maxlen] += records.size();
+  for (const RecordRef& record : records)
+    state_.host.dead_letter(state_.queue,
+                            {0, 0, MessageView(batch.block->data() + record.offset), &batch.block},
+                            DeathReason::maxlen);
+  state_.has_unflushed_letters = true;
+  return true;
+}
+
+codec::ReturnedMessages DeadLetterSender::mark_refused(const PublishBatch& batch,
+                                                       std::span<const RecordRef> records,
+                                                       Position first) {
+  codec::ReturnedMessages marks;
   for (const RecordRef& record : records) {
-    const Position p = ledger.next() + refused.size();
-    const Held& held = refused.emplace_back(state_.held_of(message_of(record), p, 0, true));
-    annex.marks.push_back({p, mark_of_refusal(held.body_bytes)});
-    annex.marks.back().returns.set_transfer(p, state_.outbox().numbers().decide());
-    if (held.persistent) state_.persistent.add(1, held.body_bytes);
+    const Position p = first + marks.size();
+    const MessageView message(batch.block->data() + record.offset);
+    marks.push_back({p, mark_of_refusal(static_cast<std::uint32_t>(message.body_size()))});
+    marks.back().returns.set_transfer(p, state_.outbox().numbers().decide());
   }
-  // A next leader that lacks the record of the admitted messages refuses the whole repetition if
-  // this one has the origin. A publisher without confirms would lose those messages.
-  const Origin origin = is_all || !batch.is_unconfirmed ? batch.origin : Origin{};
-  if (origin.sequence != 0) ledger.repeats().producers().refused(origin);
-  letters_->refused_at = ledger.append(batch, records, scan, {}, 0, origin, {}, {}, &annex);
-  state_.history().account.received += records.size();
-  for (const Held& held : refused) add_unsent(held, DeathReason::maxlen);
+  return marks;
+}
+
+void DeadLetterSender::keep_refused(const codec::ReturnedMessages& marks) {
+  state_.history().account.received += marks.size();
+  for (const codec::ReturnedRun& mark : marks) {
+    Held held{};
+    held.position = mark.first;
+    held.body_bytes = mark.returns.dead_bytes();
+    held.logged = held.persistent = true;
+    state_.ready_bytes -= held.body_bytes;
+    add_unsent(held, DeathReason::maxlen);
+  }
 }
 
 Tally DeadLetterSender::without_excess() const {

@@ -66,10 +66,13 @@ class DeadLetterSender {
   Millis next_retry() const;
 
   // ---- publishes that reject-publish-dlx has refused
-  /// Makes dead letters of the records. `is_all` says that the batch has no admitted ones.
-  void bury_refused(PublishBatch& batch, std::span<const RecordRef> records, bool is_all);
-  /// Returns the index of the record that bury_refused() has appended since the last call, or 0.
-  LogIndex take_refusal_index() { return letters_ ? std::exchange(letters_->refused_at, 0) : 0; }
+  /// Makes dead letters of the records at once. Returns false if they have to be logged first.
+  bool bury_refused(PublishBatch& batch, std::span<const RecordRef> records);
+  /// Decides the deaths of such records, which get the positions from `first` on.
+  codec::ReturnedMessages mark_refused(const PublishBatch& batch,
+                                       std::span<const RecordRef> records, Position first);
+  /// The messages have been logged with these marks.
+  void keep_refused(const codec::ReturnedMessages& marks);
   /// The dying messages, without those that have died because the queue was full.
   Tally without_excess() const;
 
@@ -134,8 +137,7 @@ class DeadLetterSender {
     std::set<std::pair<std::uint64_t, Position>> unsent;  ///< by rank
     std::uint64_t last_rank{0};
     std::unique_ptr<DeadLetterBacklog> backlog;  ///< null: none
-    Tally excess;  ///< of the messages that add_unsent() has taken with the reason maxlen
-    LogIndex refused_at{0};
+    Tally excess;            ///< of the messages that add_unsent() has taken with the reason maxlen
     Millis paused_until{0};  ///< steady; see delays_hand_over()
   };
 

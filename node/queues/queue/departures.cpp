@@ -187,8 +187,8 @@ void Departures::bury_ready(const ReadyIndex::Head& at, const Run& run, const Cu
 }
 
 std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const RecordRef> records,
-                                         const Consumers& consumers) {
-  std::vector<RecordRef> admitted, dying;
+                                         const Consumers& consumers, std::vector<RecordRef>& dying) {
+  std::vector<RecordRef> admitted;
   admitted.reserve(records.size());
   // Messages that consumers take at once do not count towards the limit, because they are delivered
   // within this turn. With message groups, a consumer that has room may still get none.
@@ -214,7 +214,7 @@ std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const Re
         state_.settings->dead_letter_exchange)
       dying.push_back(ref);
   }
-  if (!dying.empty()) dead_letters_.bury_refused(batch, dying, admitted.empty());
+  if (!dying.empty() && dead_letters_.bury_refused(batch, dying)) dying.clear();
   return admitted;
 }
 

@@ -58,9 +58,10 @@ class Departures {
   // ---- length limits
   bool over_length(std::uint64_t extra_count, std::uint64_t extra_bytes) const;
   Step enforce_length();
-  /// Returns the records that the limits admit, and rejects the others in the batch.
+  /// Returns the records that the limits admit, and rejects the others in the batch. `dying` gets
+  /// those of them that must be logged to become dead letters.
   std::vector<RecordRef> admit(PublishBatch& batch, std::span<const RecordRef> records,
-                               const Consumers& consumers);
+                               const Consumers& consumers, std::vector<RecordRef>& dying);
   /// Whether the limits admit all of so many messages.
   bool has_room_for(const Tally& messages, const Consumers& consumers) const;
   /// As admit(), for the messages of a restore, in a queue that drops its oldest messages. They may
@@ -72,8 +73,6 @@ class Departures {
   /// The reference lasts until the next call, or the next pump.
   RestoredMessages& restored(RestoreMark mark);
   void pump_restored();
-  /// The log index that the answer to the rejected records has to wait for; 0 = none.
-  LogIndex take_refusal_index() { return dead_letters_.take_refusal_index(); }
   /// Messages that come back together. A classic queue drops those beyond its limit at once.
   struct Returning {
     bool to_back{false};  ///< they go behind the ready messages

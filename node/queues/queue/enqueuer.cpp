@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "node/queues/queue/publishing/run_splitter.h"
+#include "node/queues/queue/unready/unready_messages.h"
 
 namespace warren::broker {
 
@@ -40,7 +41,7 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
                            const Consumers& consumers, bool awaited) {
   if (came_again(batch, records)) [[unlikely]]
     return as_safe_as_all();
-  std::vector<RecordRef> left;
+  std::vector<RecordRef> left, dying;
   const std::size_t came = records.size();
   if (batch.terms && batch.terms->transfer) [[unlikely]]
     records = left =
@@ -62,22 +63,26 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
           : 0;
   if (is_limited && (!drops || mark != 0 || batch.traits.forbids_drops)) {
     const std::size_t offered = records.size();
-    records = left = admit(batch, records, consumers, mark);
+    records = left = admit(batch, records, consumers, mark, dying);
     if (deduplicates && records.size() != offered)
       indexes_->deduplicator.refuse_copies(batch, records);
   }
   if (state_.had_its_turn) departures_.note_arrivals(records.size());
-  LogIndex index = append(batch, records, consumers, mark);
+  const std::size_t admitted = records.size();
+  if (!dying.empty()) [[unlikely]] {
+    left.insert(left.end(), dying.begin(), dying.end());
+    records = left;
+  }
+  const LogIndex index = append(batch, records, admitted, consumers, mark);
   if (awaited || departures_.ttl_active() || departures_.over_length(0, 0) ||
       state_.ledger.pager().wants_whole_runs())
     state_.wants_pump = true;
-  if (state_.settings->overflow == Overflow::reject_publish_dlx)
-    index = std::max(index, departures_.take_refusal_index());
   return duplicates ? as_safe_as_all() : index;
 }
 
 std::vector<RecordRef> Enqueuer::admit(PublishBatch& batch, std::span<const RecordRef> records,
-                                       const Consumers& consumers, RestoreMark mark) {
+                                       const Consumers& consumers, RestoreMark mark,
+                                       std::vector<RecordRef>& dying) {
   using Limits = PublishTerms::Limits;
   const Limits limits = batch.terms ? batch.terms->limits : Limits::each;
   std::vector<RecordRef> admitted;
@@ -86,7 +91,7 @@ std::vector<RecordRef> Enqueuer::admit(PublishBatch& batch, std::span<const Reco
       batch.traits.forbids_drops && state_.settings->overflow == Overflow::drop_head;
   if (limits == Limits::each && !must_fit)
     admitted = mark != 0 ? departures_.admit_restored(batch, records, mark)
-                         : departures_.admit(batch, records, consumers);
+                         : departures_.admit(batch, records, consumers, dying);
   else if (records.empty() ||
            (must_fit ? !departures_.over_length(records.size(), bodies().bytes)
                      : limits == Limits::waived || departures_.has_room_for(bodies(), consumers)))
@@ -113,24 +118,30 @@ codec::RecordAnnex Enqueuer::annex_for(const PublishBatch& batch,
 }
 
 LogIndex Enqueuer::append(PublishBatch& batch, std::span<const RecordRef> records,
-                          const Consumers& consumers, RestoreMark mark) {
+                          std::size_t admitted, const Consumers& consumers, RestoreMark mark) {
   LogIndex index = 0;
-  state_.counters().publish += records.size();
+  state_.counters().publish += admitted;
   while (!records.empty()) {
     const RunSplitter splitter(batch, state_.ledger.skips_transient(batch));
     const std::size_t n = splitter.first_run(records, Run::kMaxCount);
     const Position first = state_.ledger.next();
     const bool last = !splitter.logs_any(records.subspan(n));
-    const std::uint64_t deliverable = state_.window.room_for(state_, consumers, n);
+    const auto taken = records.first(std::min(n, admitted));
+    const auto dying = records.first(n).subspan(taken.size());
+    const std::uint64_t deliverable =
+        taken.empty() ? 0 : state_.window.room_for(state_, consumers, taken.size());
     std::optional<codec::RecordAnnex> annex;
-    if (batch.terms || indexes_) [[unlikely]]
-      annex = annex_for(batch, records.first(n));
+    if (batch.terms || indexes_ || !dying.empty()) [[unlikely]] {
+      annex = taken.empty() ? codec::RecordAnnex() : annex_for(batch, taken);
+      annex->marks = state_.unready.dead_letters().mark_refused(batch, dying, first + taken.size());
+    }
     const LogIndex at = state_.add_run(batch, records.first(n), deliverable, last,
                                        annex && !annex->empty() ? &*annex : nullptr);
     if (at != 0) index = at;
-    if (indexes_ && (indexes_->has_keys || indexes_->delayed))
-      note_run(batch, records.first(n), first);
+    if (!dying.empty()) state_.unready.dead_letters().keep_refused(annex->marks);
+    if (indexes_ && (indexes_->has_keys || indexes_->delayed)) note_run(batch, taken, first);
     if (mark != 0) departures_.restored(mark).note({first, first + n});
+    admitted -= taken.size();
     records = records.subspan(n);
   }
   return index;

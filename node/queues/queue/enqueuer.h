@@ -61,9 +61,11 @@ class Enqueuer {
   bool is_ready();
   void make_indexes(DeadLetterSender& dead_letters);
   std::vector<RecordRef> admit(PublishBatch& batch, std::span<const RecordRef> records,
-                               const Consumers& consumers, RestoreMark mark);
+                               const Consumers& consumers, RestoreMark mark,
+                               std::vector<RecordRef>& dying);
   codec::RecordAnnex annex_for(const PublishBatch& batch, std::span<const RecordRef> records);
-  LogIndex append(PublishBatch& batch, std::span<const RecordRef> records,
+  /// The records behind the first `admitted` ones are refused, and become dead letters.
+  LogIndex append(PublishBatch& batch, std::span<const RecordRef> records, std::size_t admitted,
                   const Consumers& consumers, RestoreMark mark);
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
   LogIndex as_safe_as_all();

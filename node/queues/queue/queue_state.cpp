@@ -185,12 +185,13 @@ LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> rec
   const bool logs_ranks = ranked || (quorum && tells_failures && top_level == 0);
   const Scan scan = scan_records(*batch.block, records, logs_ranks);
   const Position first = ledger.next();
-  if (ledger.runs().empty())
+  const std::size_t living = records.size() - (annex == nullptr ? 0 : annex->marks.size());
+  if (ledger.runs().empty() && living != 0)
     history().oldest =
         OldestMessage::of(first, MessageView(batch.block->data() + records.front().offset));
   std::vector<std::uint8_t> levels;
   if (top_level == 0 || !scan.priority) {
-    ready.push(level_of(0), first, first + records.size());
+    if (living != 0) ready.push(level_of(0), first, first + living);
   } else {
     bool mixed = false;
     levels.reserve(records.size());
@@ -198,7 +199,7 @@ LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> rec
       const MessageView m(batch.block->data() + records[i].offset);
       levels.push_back(kept_priority(m));
       mixed |= levels.back() != levels.front();
-      ready.push(level_of(levels.back()), first + i, first + i + 1);
+      if (i < living) ready.push(level_of(levels.back()), first + i, first + i + 1);
     }
     if (!mixed) levels.resize(levels.front() == 0 ? 0 : 1);
   }

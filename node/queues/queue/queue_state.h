@@ -54,6 +54,7 @@ struct QueueState {
 
   /// Adds the records to the ledger as one run, and makes them ready. `last`: no later run of the
   /// batch is logged. Returns the log index to wait for, 0 = none. See Ledger::append.
+  /// The marks of an annex are those of the last records, which do not become ready.
   LogIndex add_run(PublishBatch& batch, std::span<const RecordRef> records,
                    std::uint64_t deliverable, bool last, const codec::RecordAnnex* annex = nullptr);
   /// Whether the queue may begin another item of a long pass. If not, it gets a later turn.
