@@ -54,7 +54,7 @@ OwedLetters ServedContents::owed_letters(Queue& queue) {
 std::uint64_t ServedContents::owed_commits(Queue& queue, Position end, bool with_refused) {
   return queue.over() || queue.ledger_.failed()
              ? 0
-             : queue.dispatcher_.unready().outbox().decided_below(end, with_refused);
+             : queue.dispatcher_.unready().commits().decided_below(end, with_refused);
 }
 
 bool ServedContents::owes_messages(Queue& queue) {
@@ -63,7 +63,7 @@ bool ServedContents::owes_messages(Queue& queue) {
 }
 
 void ServedContents::expect_deletion(Queue& queue) {
-  if (!queue.over()) queue.dispatcher_.unready().outbox().expect_deletion();
+  if (!queue.over()) queue.dispatcher_.unready().commits().expect_deletion();
 }
 
 void ServedContents::doubt_departures(Queue& queue) {

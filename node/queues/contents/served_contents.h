@@ -48,7 +48,7 @@ class ServedContents final : public ContentsSource {
   static std::uint64_t owed_commits(Queue& queue, Position end, bool with_refused);
   /// As QueueLifetime::owes_messages. A queue that is being taken over may owe some.
   static bool owes_messages(Queue& queue);
-  /// As CommitOutbox::expect_deletion.
+  /// As OpenCommits::expect_deletion.
   static void expect_deletion(Queue& queue);
   /// Sets OwedLetters::is_behind. A pump must follow.
   static void doubt_departures(Queue& queue);

@@ -60,7 +60,7 @@ bool Dispatcher::take_over(TakeOver& rest) {
   state_.leads = true;
   if (!rest.begun() && awaited().expect(rest.reports())) rest.withhold_unclaimed();
   if (!rest.step(state_)) return false;
-  unready_.outbox().end_take_over();
+  unready_.commits().end_take_over();
   state_.gate.note_new_leader();
   if (state_.groups) state_.groups->restart();
   enqueuer_.begin_reading();
@@ -239,7 +239,7 @@ bool Dispatcher::pump() {
   state_.had_its_turn = is_reordering() || is_purging;
   state_.wants_pump |= state_.had_its_turn;
   if (state_.ledger.failed()) return gets_.serve(), false;
-  unready_.outbox().pump();
+  unready_.commits().pump();
   const bool all_read = enqueuer_.read_backlog(*this);
   if (state_.settings->passive) return state_.wants_pump;
   if (state_.auto_delete && !consumers_.empty()) state_.log_had_consumer();
@@ -322,7 +322,7 @@ void Dispatcher::on_dead_letter(Position p, bool accepted) {
   switch (attempt->kind) {
     case TransferKind::letter: return unready_.dead_letters().on_answer(p, accepted);
     case TransferKind::due: return accepted ? enqueuer_.delayed()->on_arrival(p, attempt->due_ms) : void();
-    case TransferKind::parcel: return unready_.outbox().on_answer(p, accepted);
+    case TransferKind::parcel: return unready_.commits().on_answer(p, accepted);
   }
 }
 
@@ -411,7 +411,7 @@ void Dispatcher::close(QueueError why) {
     gone.error = why;
     get.done(gone);
   }
-  unready_.outbox().close(why);
+  unready_.commits().close(why);
   if (fault) throw QueueFault(*fault);  // The clients had to hear of the end first.
 }
 

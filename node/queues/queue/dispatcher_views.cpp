@@ -13,7 +13,7 @@ namespace warren::broker {
 
 Millis Dispatcher::next_timer() {
   if (state_.settings->passive) {  // It only finishes the commits that it has decided before.
-    const Millis at = unready_.outbox().next_due();
+    const Millis at = unready_.commits().next_due();
     return at == kNeverDue ? 0 : std::max<Millis>(at, 1);
   }
   const Millis now = state_.host.steady_ms();
@@ -75,8 +75,8 @@ void Dispatcher::fill(QueueStats& stats) {
   stats.unacked_ram = std::min(stats.unacked, ram - stats.ready_ram);
   stats.bytes_ram = state_.ledger.pager().resident_bytes();
   stats.pinned_bytes = unacked.logged.bytes;
-  stats.waiting_commits = unready_.outbox().waiting_commits();
-  stats.parcel_bytes = unready_.outbox().bytes();
+  stats.waiting_commits = unready_.commits().waiting_commits();
+  stats.parcel_bytes = unready_.commits().bytes();
   if (const RecentPublishes* window = enqueuer_.window()) stats.fingerprints = window->size();
   stats.consumers = consumers_.size();
   stats.has_priorities = stats.ready + stats.unacked != 0 && state_.ledger.runs().may_have_priorities();

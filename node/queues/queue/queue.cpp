@@ -118,7 +118,7 @@ bool Queue::came_before(PublishBatch& batch, std::span<const RecordRef> records)
   Producers::Verdict verdict = ledger_.repeats().producers().look(batch.origin);
   // A repeated commit is recognised before its deliveries are looked for, because they are settled already.
   if ((verdict == Producers::Verdict::known || verdict == Producers::Verdict::doubtful) && batch.terms &&
-      batch.terms->commit && batch.terms->commit->decides && dispatcher_.unready().outbox().await(batch.terms->commit->commit, batch))
+      batch.terms->commit && batch.terms->commit->decides && dispatcher_.unready().commits().await(batch.terms->commit->commit, batch))
     verdict = Producers::Verdict::known;
   switch (verdict) {
     case Producers::Verdict::fresh: return false;
@@ -345,7 +345,7 @@ void Queue::pump_running() {
   idle_since_ = host_.wall_ms();
   dispatcher_.pump();
   dispatcher_.unready().dead_letters().flush();
-  if (!over()) dispatcher_.unready().outbox().flush();
+  if (!over()) dispatcher_.unready().commits().flush();
   if (over()) return;
   publish_held_up();
   dispatcher_.unready().notify_settled();
@@ -658,7 +658,7 @@ void Queue::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
 void Queue::check_invariants() const {
   if (over()) return;
   dispatcher_.check_invariants();
-  if (!take_over_) dispatcher_.unready().outbox().check_invariants();
+  if (!take_over_) dispatcher_.unready().commits().check_invariants();
   if (const Outbox* outbox = dispatcher_.state().kept_outbox.get()) outbox->check_invariants();
   if (take_over_ || settings_->delays) return;
   const QueueStats now = stats();

@@ -273,7 +273,7 @@ struct QueueStats : QueueFigures {
   QueueCounters counters;
   bool has_priorities{false};  ///< it may hold messages that were published with a priority
   // These are not sent through a pipe.
-  std::uint64_t waiting_commits{0}, parcel_bytes{0};  ///< see CommitOutbox
+  std::uint64_t waiting_commits{0}, parcel_bytes{0};  ///< see OpenCommits
   std::uint64_t fingerprints{0};                      ///< in the deduplication window
   MessageAccount account;
   QueueProgress progress;

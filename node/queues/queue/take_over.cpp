@@ -86,7 +86,7 @@ bool keep_their_places(const QueueState& state, const codec::Returns& returns) {
 /// Resumes a dead letter or a commit that the former leader has not finished.
 void resume_departure(QueueState& state, Position p, const codec::Returns& mark) {
   WARREN_PROBE("a new leader resumes a dead letter or a commit");
-  if (mark.is_parcel()) return state.unready.outbox().inherit_parcel(p, mark);
+  if (mark.is_parcel()) return state.unready.commits().inherit_parcel(p, mark);
   Held held = logged_message(state, p);
   held.body_bytes =
       static_cast<std::uint32_t>(std::min<std::uint64_t>(mark.dead_bytes(), state.ready_bytes));
@@ -94,7 +94,7 @@ void resume_departure(QueueState& state, Position p, const codec::Returns& mark)
   if (mark.is_committed()) {
     WARREN_PROBE("a new leader inherits a committed delivery");
     state.unready.hold(kCommitHolder, held, MessageState::unplaced);
-    return state.unready.outbox().inherit_delivery(p, mark);
+    return state.unready.commits().inherit_delivery(p, mark);
   }
   state.unready.dead_letters().keep(held, mark.death_reason(), MessageState::unplaced);
 }

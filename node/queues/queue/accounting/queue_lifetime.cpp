@@ -31,7 +31,7 @@ bool QueueLifetime::expects_consumers() const {
 
 std::uint64_t QueueLifetime::owed_count() const {
   UnreadyMessages& unready = queue_.state().unready;
-  return unready.count<MessageState::dying>() + unready.outbox().decided_count();
+  return unready.count<MessageState::dying>() + unready.commits().decided_count();
 }
 
 bool QueueLifetime::owes_messages() const {

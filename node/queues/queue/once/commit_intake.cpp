@@ -16,12 +16,12 @@ bool is_final_settlement(Settle how) { return how == Settle::ack || is_rejection
 
 LogIndex CommitIntake::take(PublishBatch& batch, std::span<const RecordRef> records) {
   const CommitPiece& piece = *batch.terms->commit;
-  CommitOutbox& outbox = state_.unready.outbox();
-  const bool is_able = state_.leads && records.size() == 1 && !outbox.is_full();
+  OpenCommits& commits = state_.unready.commits();
+  const bool is_able = state_.leads && records.size() == 1 && !commits.is_full();
   std::vector<Taken> taken;
-  if (is_able && outbox.expects(piece.commit, piece.index) && take_deliveries(piece, taken))
+  if (is_able && commits.expects(piece.commit, piece.index) && take_deliveries(piece, taken))
     return log(batch, records.front(), taken);
-  outbox.drop(piece.commit);
+  commits.drop(piece.commit);
   if (batch.origin.sequence != 0) state_.ledger.repeats().producers().refused(batch.origin);
   batch.reject(records, state_.queue.def().uid,
                is_able ? RefusalReason::not_held : RefusalReason::outage);
@@ -68,11 +68,11 @@ LogIndex CommitIntake::log(PublishBatch& batch, const RecordRef& record,
   const CommitPiece& piece = *batch.terms->commit;
   const Position p = state_.ledger.next();
   const Scan scan = scan_records(*batch.block, {&record, 1});
-  CommitOutbox::Parcel parcel{piece.commit,
-                              static_cast<std::uint32_t>(scan.bodies.bytes),
-                              state_.outbox().numbers().decide(),
-                              {},
-                              piece.is_by_operator};
+  OpenCommits::Parcel parcel{piece.commit,
+                             static_cast<std::uint32_t>(scan.bodies.bytes),
+                             state_.outbox().numbers().decide(),
+                             {},
+                             piece.is_by_operator};
   codec::RecordAnnex annex{.marks = marks_of(taken, p)};
   annex.marks.push_back({p, codec::Returns::of_parcel(piece.commit, parcel.bytes, piece.decides)});
   annex.marks.back().returns.set_transfer(p, parcel.transfer);
@@ -89,10 +89,10 @@ LogIndex CommitIntake::log(PublishBatch& batch, const RecordRef& record,
   for (const CommitSettlement& settlement : piece.settlements)
     queue_.settle(settlement.holder, {}, Settle::ack);
   queue_.settle(piece.heir, {}, Settle::ack);
-  CommitOutbox& outbox = state_.unready.outbox();
-  outbox.add(p, std::move(parcel), piece.decides, index,
-             record.offset == 0 ? batch.block : nullptr);
-  if (piece.decides) outbox.await(piece.commit, batch);
+  OpenCommits& commits = state_.unready.commits();
+  commits.add(p, std::move(parcel), piece.decides, index,
+              record.offset == 0 ? batch.block : nullptr);
+  if (piece.decides) commits.await(piece.commit, batch);
   return index;
 }
 

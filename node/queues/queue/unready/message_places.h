@@ -9,7 +9,7 @@
 
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/disposal/purged_messages.h"
-#include "node/queues/queue/once/commit_outbox.h"
+#include "node/queues/queue/once/open_commits.h"
 #include "node/queues/queue/retry_delays.h"
 #include "node/queues/queue/returns/return_backlog.h"
 #include "node/queues/queue/unready/holder_table.h"
@@ -61,7 +61,7 @@ class MessagePlaces {
   const HolderTable& holders() const { return holders_; }
   const IntervalSet& withheld() const { return withheld_.positions; }
   DeadLetterSender& dead_letters() { return dead_letters_; }
-  CommitOutbox& outbox() { return outbox_; }
+  OpenCommits& commits() { return commits_; }
   const ReturnBacklog& returns() const { return returns_; }
 
   std::size_t memory_bytes() const;
@@ -74,7 +74,7 @@ class MessagePlaces {
       : state_(state),
         dead_letters_(state),
         returns_(state, departures, consumers),
-        outbox_(state) {}
+        commits_(state) {}
 
   template <MessageState... States, class Self, class F>
   static void each_place(Self& self, const F& f) {
@@ -89,7 +89,7 @@ class MessagePlaces {
     visit(self.retries_);
     visit(self.withheld_);
     visit(self.dead_letters_);
-    visit(self.outbox_);
+    visit(self.commits_);
     visit(self.purged_);
   }
   /// As each_place(), but also visits the purged messages.
@@ -106,7 +106,7 @@ class MessagePlaces {
   WithheldMessages withheld_;
   DeadLetterSender dead_letters_;
   ReturnBacklog returns_;
-  CommitOutbox outbox_;
+  OpenCommits commits_;
   PurgedMessages purged_;
 };
 

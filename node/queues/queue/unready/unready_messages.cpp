@@ -144,7 +144,7 @@ void UnreadyMessages::wake_due() {
 }
 
 Millis UnreadyMessages::next_due() const {
-  const Millis others = std::min(dead_letters_.next_retry(), outbox_.next_due());
+  const Millis others = std::min(dead_letters_.next_retry(), commits_.next_due());
   if (retries_.empty() || state_.had_its_turn) return others;
   const Millis wait = std::max<Millis>(0, retries_.next_due() - state_.host.wall_ms());
   return std::min(others, state_.host.steady_ms() + wait);

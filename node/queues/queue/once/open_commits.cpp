@@ -1,4 +1,4 @@
-#include "node/queues/queue/once/commit_outbox.h"
+#include "node/queues/queue/once/open_commits.h"
 
 #include <algorithm>
 #include <utility>
@@ -21,24 +21,24 @@ constexpr Bound<std::uint64_t> kDecidedCommitsMax{"decided commits", 65'536, 1'0
 
 }  // namespace
 
-CommitOutbox::Open& CommitOutbox::open() {
+OpenCommits::Open& OpenCommits::open() {
   if (!open_) open_ = std::make_unique<Open>();
   return *open_;
 }
 
 // ---- commits come -------------------------------------------------------------------------------
 
-bool CommitOutbox::expects(std::uint64_t commit, std::uint32_t piece) const {
+bool OpenCommits::expects(std::uint64_t commit, std::uint32_t piece) const {
   if (!open_ || !open_->commits.contains(commit)) return piece == 0;
   const Commit& known = open_->commits.at(commit);
   return known.stage == Stage::staged && known.parcels.size() == piece;
 }
 
-bool CommitOutbox::is_full() const {
+bool OpenCommits::is_full() const {
   return open_ && (waiting_commits() >= kWaitingCommitsMax || open_->decided >= kDecidedCommitsMax);
 }
 
-void CommitOutbox::add(Position p, Parcel parcel, bool decides, LogIndex index, BlockRef block) {
+void OpenCommits::add(Position p, Parcel parcel, bool decides, LogIndex index, BlockRef block) {
   Open& all = open();
   const std::uint64_t id = parcel.commit;
   all.bytes += parcel.bytes;
@@ -56,7 +56,7 @@ void CommitOutbox::add(Position p, Parcel parcel, bool decides, LogIndex index, 
   all.due.insert(all.due.end(), p);
 }
 
-void CommitOutbox::drop(std::uint64_t commit) {
+void OpenCommits::drop(std::uint64_t commit) {
   if (!open_ || !open_->deadlines.contains(commit) ||
       open_->commits.at(commit).stage != Stage::staged)
     return;
@@ -64,7 +64,7 @@ void CommitOutbox::drop(std::uint64_t commit) {
   end(commit, Stage::dropped);
 }
 
-bool CommitOutbox::await(std::uint64_t commit, PublishBatch& batch) {
+bool OpenCommits::await(std::uint64_t commit, PublishBatch& batch) {
   if (!open_) return false;
   const auto found = open_->commits.find(commit);
   if (found == open_->commits.end() ||
@@ -76,7 +76,7 @@ bool CommitOutbox::await(std::uint64_t commit, PublishBatch& batch) {
   return true;
 }
 
-void CommitOutbox::limit_wait(std::uint64_t id, const Commit& commit) {
+void OpenCommits::limit_wait(std::uint64_t id, const Commit& commit) {
   if (commit.stage != Stage::decided || !commit.refused_at || commit.waiting.empty()) return;
   open_->deadlines[id] = *commit.refused_at + kRefusalPatienceMs;
   state_.wants_pump = true;
@@ -84,7 +84,7 @@ void CommitOutbox::limit_wait(std::uint64_t id, const Commit& commit) {
 
 // ---- a take-over --------------------------------------------------------------------------------
 
-void CommitOutbox::inherit_delivery(Position p, const codec::Returns& mark) {
+void OpenCommits::inherit_delivery(Position p, const codec::Returns& mark) {
   auto& settlements = open().parcels[mark.before].settlements;
   const auto how = static_cast<Settle>(mark.committed_settlement());
   if (settlements.empty() || settlements.back().how != how)
@@ -92,7 +92,7 @@ void CommitOutbox::inherit_delivery(Position p, const codec::Returns& mark) {
   settlements.back().positions.push_back(p);
 }
 
-void CommitOutbox::inherit_parcel(Position p, const codec::Returns& mark) {
+void OpenCommits::inherit_parcel(Position p, const codec::Returns& mark) {
   const std::uint32_t bytes = mark.dead_bytes();
   state_.ready_bytes -= std::min<std::uint64_t>(bytes, state_.ready_bytes);
   state_.persistent.sub(1, bytes);
@@ -103,7 +103,7 @@ void CommitOutbox::inherit_parcel(Position p, const codec::Returns& mark) {
 
 /// A parcel is removed only when all targets have its messages, or when its deliveries have lost
 /// their marks. Deliveries without a parcel therefore belong to a commit that has arrived.
-void CommitOutbox::end_take_over() {
+void OpenCommits::end_take_over() {
   if (!open_) return;
   std::erase_if(open_->parcels, [this](const auto& entry) {
     if (entry.second.commit == 0) settle(entry.second, true);
@@ -113,18 +113,18 @@ void CommitOutbox::end_take_over() {
 
 // ---- parcels leave ------------------------------------------------------------------------------
 
-void CommitOutbox::expect_deletion() {
+void OpenCommits::expect_deletion() {
   open().deleted_by = state_.host.steady_ms() + kDeletionSpreadMs;
 }
 
-bool CommitOutbox::expects_deletion() const {
+bool OpenCommits::expects_deletion() const {
   return open_->deleted_by != 0 && !state_.settings->is_remainder &&
          (state_.host.steady_ms() < open_->deleted_by ||
           !state_.host.cluster().freshness().is_current);
 }
 
 /// One parcel leaves in each pump, even if the deliveries have used up its time.
-void CommitOutbox::flush_open() {
+void OpenCommits::flush_open() {
   if (!expects_deletion()) {
     open_->deleted_by = 0;
     while (send_next() && state_.has_time()) continue;
@@ -134,7 +134,7 @@ void CommitOutbox::flush_open() {
 
 /// The lines go first, so that they end. Later commits wait behind one that is being read, so that
 /// a target gets them in their order.
-bool CommitOutbox::send_next() {
+bool OpenCommits::send_next() {
   Open& all = *open_;
   if (const auto again = lines().next(state_.host.steady_ms(), 1); !again.empty())
     return send(again.front(), false);
@@ -146,7 +146,7 @@ bool CommitOutbox::send_next() {
   return true;
 }
 
-bool CommitOutbox::send(Position p, bool is_first_attempt) {
+bool OpenCommits::send(Position p, bool is_first_attempt) {
   Commit& commit = commit_of(p);
   Ledger& ledger = state_.ledger;
   if (ledger.failed() || commit.decided_at > ledger.durable() || !ledger.may_leave()) {
@@ -170,7 +170,7 @@ bool CommitOutbox::send(Position p, bool is_first_attempt) {
   return false;
 }
 
-void CommitOutbox::on_answer(Position p, bool has_arrived) {
+void OpenCommits::on_answer(Position p, bool has_arrived) {
   Open& all = *open_;
   const std::uint64_t id = all.parcels.at(p).commit;
   Commit& commit = all.commits.at(id);
@@ -194,7 +194,7 @@ void CommitOutbox::on_answer(Position p, bool has_arrived) {
 
 // ---- commits end --------------------------------------------------------------------------------
 
-void CommitOutbox::pump() {
+void OpenCommits::pump() {
   if (!open_) return;
   std::erase_if(open_->deadlines, [this](const auto& entry) {
     if (entry.second > state_.now_steady) return false;
@@ -205,14 +205,14 @@ void CommitOutbox::pump() {
   remove_ended();
 }
 
-void CommitOutbox::end(std::uint64_t id, Stage stage) {
+void OpenCommits::end(std::uint64_t id, Stage stage) {
   open_->commits.at(id).stage = stage;
   open_->ending.push_back(id);
   state_.wants_pump = true;
 }
 
 /// The deliveries lose their marks before any parcel is removed, so no later leader settles them.
-void CommitOutbox::return_deliveries(Commit& commit) {
+void OpenCommits::return_deliveries(Commit& commit) {
   std::vector<Position> origins = std::exchange(commit.returned, {});
   std::ranges::sort(origins);
   std::vector<Position> returned;
@@ -228,7 +228,7 @@ void CommitOutbox::return_deliveries(Commit& commit) {
   settle({.settlements = {{kCommitHolder, Settle::requeue, std::move(returned)}}}, false);
 }
 
-void CommitOutbox::answer(Commit& commit, bool has_arrived) {
+void OpenCommits::answer(Commit& commit, bool has_arrived) {
   commit.decision.reset();
   for (PublishBatchRef& batch : std::exchange(commit.waiting, {})) {
     if (!has_arrived) batch->reject(0, state_.queue.def().uid, RefusalReason::outage);
@@ -237,7 +237,7 @@ void CommitOutbox::answer(Commit& commit, bool has_arrived) {
 }
 
 /// The deciding parcel goes last, so a next leader still knows that the others are decided.
-void CommitOutbox::remove_ended() {
+void OpenCommits::remove_ended() {
   Open& all = *open_;
   for (bool is_first = true; !all.ending.empty() && (is_first || state_.has_time());
        is_first = false) {
@@ -257,7 +257,7 @@ void CommitOutbox::remove_ended() {
   }
 }
 
-void CommitOutbox::settle(const Parcel& parcel, bool takes_effect) {
+void OpenCommits::settle(const Parcel& parcel, bool takes_effect) {
   constexpr WorkUnits kParcelEndCost = 500, kSettledCost = 100;
   state_.pay(kParcelEndCost);
   UnreadyMessages& unready = state_.unready;
@@ -279,7 +279,7 @@ void CommitOutbox::settle(const Parcel& parcel, bool takes_effect) {
 }
 
 /// A line that is due already waits for a body, for the lease or for a turn, and needs no timer.
-Millis CommitOutbox::next_due() const {
+Millis OpenCommits::next_due() const {
   constexpr Millis kDeletionReviewMs = 100;
   if (!open_) return kNeverDue;
   const Millis now = state_.host.steady_ms();
@@ -292,7 +292,7 @@ Millis CommitOutbox::next_due() const {
   return due;
 }
 
-void CommitOutbox::close(QueueError why) {
+void OpenCommits::close(QueueError why) {
   const std::unique_ptr<Open> all = std::move(open_);
   if (!all) return;
   const bool has_next_leader = why == QueueError::home_down;
@@ -307,7 +307,7 @@ void CommitOutbox::close(QueueError why) {
 
 // ---- upkeep -------------------------------------------------------------------------------------
 
-std::uint64_t CommitOutbox::decided_below(Position end, bool with_refused) const {
+std::uint64_t OpenCommits::decided_below(Position end, bool with_refused) const {
   if (!open_ || open_->decided == 0) return 0;
   return static_cast<std::uint64_t>(std::ranges::count_if(open_->commits, [&](const auto& entry) {
     const Position last = entry.second.parcels.back();
@@ -316,22 +316,22 @@ std::uint64_t CommitOutbox::decided_below(Position end, bool with_refused) const
   }));
 }
 
-std::size_t CommitOutbox::memory_bytes() const {
+std::size_t OpenCommits::memory_bytes() const {
   constexpr std::size_t kParcelBytes = 448;  // with its commit
   return open_ ? sizeof(Open) + count() * kParcelBytes : 0;
 }
 
-void CommitOutbox::shrink() {
+void OpenCommits::shrink() {
   if (open_ && open_->commits.empty() && open_->answers.empty() && !expects_deletion())
     open_.reset();
 }
 
 /// The rest stays for close().
-void CommitOutbox::dispose(Remains& remains) {
+void OpenCommits::dispose(Remains& remains) {
   if (open_) remains.take(open_->parcels);
 }
 
-void CommitOutbox::check_invariants() const {
+void OpenCommits::check_invariants() const {
   if (!open_) return;
   std::uint64_t parcels = 0, decided = 0, refused = 0;
   for (const auto& [id, commit] : open_->commits) {

@@ -22,7 +22,7 @@ inline constexpr HolderId kCommitHolder = ~HolderId{0} - 2;
 
 /// A commit is *staged* until its last parcel is logged, and *decided* from then on.
 /// Invariant: the settled deliveries of a parcel stay with kCommitHolder for as long as it exists.
-class CommitOutbox {
+class OpenCommits {
  public:
   static constexpr MessageState kState = MessageState::forwarding;
 
@@ -34,7 +34,7 @@ class CommitOutbox {
     bool is_by_operator{false};
   };
 
-  explicit CommitOutbox(QueueState& state) : state_(state) {}
+  explicit OpenCommits(QueueState& state) : state_(state) {}
 
   /// Whether the next piece of the commit must have this index.
   bool expects(std::uint64_t commit, std::uint32_t piece) const;
