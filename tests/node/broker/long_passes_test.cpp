@@ -71,6 +71,34 @@ TEST_F(LetterRunsTest, OneTurnHasOneBudgetForAllQueues) {
   EXPECT_EQ(ready("dead"), 15'000U);
 }
 
+TEST_F(LetterRunsTest, ALargeBodyIsCopiedOverSeveralTurns) {
+  add_target("dead");
+  FieldTable source = expiring();
+  source.set("x-dead-letter-strategy", FieldValue("at-least-once"));
+  declare(client_, "q", true, source);
+  std::string body;
+  for (int n = 0; body.size() < (12U << 20); ++n)
+    body += std::to_string(n) + std::string(1'000, '.');
+  const std::vector<std::string> keys{"q"};
+  broker_->publish_internal(*broker_->vhost("/"), "", keys, std::string_view("\0\0", 2), body,
+                            nullptr);
+  sync();
+  env_.clock.advance(100);
+  broker_->on_time(env_.clock.steady_ms());
+  while (broker_->queues().sender().under_way() == 0 && ready("q") + unacked("q") != 0) {
+    env_.answer_reads();
+    broker_->end_turn();
+  }
+  EXPECT_EQ(ready("dead"), 0U);
+  sync();
+  std::string arrived;
+  for (int attempt = 0; attempt < 2; ++attempt, sync())
+    broker_->queue("/", "dead")->look(0, [&](const Delivery& letter) {
+      arrived = letter.message.body();
+    });
+  EXPECT_TRUE(arrived == body);
+}
+
 TEST_F(LetterRunsTest, OnlyTheRefusedPartOfARunIsSentAgain) {
   FieldTable small, source = expiring();
   small.set("x-max-length", FieldValue(std::int32_t{4}));

@@ -339,6 +339,68 @@ TEST_F(CopyTest, AMessageStaysUntilItsDeadLetterHasArrived) {
   EXPECT_EQ(host_.kept.front().reason, DeathReason::expired);
 }
 
+TEST_F(CopyTest, TheNextLeaderKnowsWhichQueuesALetterWaitsFor) {
+  settings_.dead_letter_exchange = "dlx";
+  host_.awaits = true;
+  lead(1);
+  publish({"a"});
+  const FakeSink& sink = consume(1);
+  for (int i = 0; i < 3; ++i) commit();
+  using namespace std::string_view_literals;
+  queue_->settle(1, sink.positions(), Settle::reject, "\3whyS\0\0\0\4late"sv);
+  for (int i = 0; i < 3; ++i) commit();
+  ASSERT_EQ(host_.kept.size(), 1U);
+  const Position p = std::exchange(host_.kept, {}).front().position;
+  const std::string properties = std::exchange(host_.last_properties, {});
+  ASSERT_NE(properties.find("late"), std::string::npos);
+
+  outbox_of(*queue_)->letter_routes().awaited.add(p, 42);
+  queue_->on_dead_letter(p, false);
+  queue_->pump();
+  EXPECT_EQ(outbox_of(*queue_)->unsaved_routes(), (Range{p, p + 1})) << "an unbind has to wait";
+  commit();
+  EXPECT_EQ(outbox_of(*queue_)->unsaved_routes(), Range{});
+
+  queue_->on_deposed();
+  read_ = agreed_;
+  lead(2);
+  for (int i = 0; i < 3; ++i) commit();
+  EXPECT_EQ(outbox_of(*queue_)->letter_routes().awaited.targets_of(p),
+            std::vector<std::uint64_t>{42});
+  EXPECT_EQ(host_.last_properties, properties);
+  queue_->on_dead_letter(p, true);
+  EXPECT_EQ(outbox_of(*queue_)->owed_to(42), 0U);
+}
+
+TEST_F(CopyTest, APartlyRefusedBatchIsOneRecord) {
+  settings_.dead_letter_exchange = "dlx";
+  settings_.overflow = Overflow::reject_publish_dlx;
+  settings_.max_length = 1;
+  const auto send = [&] {
+    queue_->expect_from(3, 1, 1);
+    std::vector<RecordRef> refs;
+    const auto batch = make_batch(publisher_, {{"fits"}, {"refused"}}, 1, 0, refs);
+    batch->origin = {3, 1, 1};
+    batch->is_unconfirmed = true;
+    batch->expect();
+    queue_->publish(*batch, refs);
+    batch->answered();
+  };
+  lead(1);
+  commit();
+  send();
+  queue_->check_invariants();
+  agree(1, group_->waiting.front());
+  queue_->on_deposed();
+  read_ = agreed_;
+  lead(2);
+  send();
+  for (int i = 0; i < 4; ++i) commit();
+  EXPECT_EQ(host_.dead, (std::vector<Dead>{{"refused", DeathReason::maxlen}}));
+  EXPECT_EQ(queue_->stats().ready, 1U);
+  EXPECT_EQ(queue_->stats().ready_bytes, 4U);
+}
+
 TEST_F(CopyTest, ManyKeptDeadLettersAreNotCountedAsReadyBytesByTheNextLeader) {
   constexpr Position kKept = 5'000;  // more than one step of a take-over
   settings_.dead_letter_exchange = "dlx";

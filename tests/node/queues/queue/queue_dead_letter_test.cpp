@@ -308,6 +308,23 @@ TEST_F(QueueDeadLetters, DLX07_ACrashDoublesADeadLetterOfTheDefaultStrategy) {
   }
 }
 
+TEST_F(QueueDeadLetters, ATransientQueueRepeatsALetterWithItsNumber) {
+  host_.awaits = host_.is_in_cluster = true;
+  QueueSettings s;
+  s.dead_letter_exchange = "dlx";
+  make(transient, s);
+  publish({"a"});
+  take_and_reject();
+  const TransferId first = std::exchange(host_.last_number, {});
+  ASSERT_TRUE(first);
+  answer(false);
+  advance(1'000);
+  EXPECT_EQ(host_.last_number, first);
+  answer(true);
+  EXPECT_FALSE(outbox_of(*queue_)->numbers().is_open(first));
+  EXPECT_EQ(unacked(), 0U);
+}
+
 TEST_F(QueueDeadLetters, AHandOverWaitsForTheLettersUnderWayAndPausesTheOthers) {
   make_kept(100);
   publish_numbered(0, 40);

@@ -175,7 +175,13 @@ class FakeHost final : public StandaloneHost {
   bool awaits{false};  ///< dead letters go to a durable queue: they are in `kept`, to be answered
   void dead_letter_kept(QueueEndpoint&, const Delivery& d, DeathReason reason) override {
     kept.push_back({d.position, std::string(d.message.body()), reason});
+    last_number = d.ticket->original.id;
+    last_properties = d.message.props();
   }
+  TransferId last_number;  ///< both of the last kept dead letter
+  std::string last_properties;
+  bool has_other_members() const override { return is_in_cluster; }
+  bool is_in_cluster{false};
   /// Of a queue that delays: the expiration stands for the delay.
   Millis due_ms(const QueueEndpoint&, const MessageView& m) const override {
     if ((m.flags() & kRemembered) != 0) return static_cast<Millis>(m.timestamp_ms()) + remembered_for;
