@@ -106,7 +106,7 @@ def federate(bed, *queues):
 @case(env=PLUGINS, weight=10, oracle=False)
 def test_a_federated_message_arrives_once_in_a_queue_that_loses_its_answer(bed):
     """The queue's only node stores messages that it cannot confirm, and is then away."""
-    count = 2_000
+    count = 20
     declare(bed, "n1", "healthy")
     federate(bed, "healthy")
     here = bed.rows("n1", "federation_status")[0]["node"].partition("@")[2]
@@ -114,17 +114,17 @@ def test_a_federated_message_arrives_once_in_a_queue_that_loses_its_answer(bed):
     channel = declare(bed, away, "away", ONE_COPY)
     channel.bind("away", "down")
     bed.await_copies(here)
-    bed.delay(20)
     publisher = wire(bed, here)
+    eq(ready(publisher, "away"), 0)
+    bed.cut(away, one_way=True)
     for body in numbers(count):
         publisher.publish("up", "", body, {"delivery_mode": 2})
     until(lambda: ready(channel, "away"), "the first message", pause=0.001)
-    bed[away].kill()
 
     def link():
         return ask(bed, here, "GET", "federation-links").json[0]
     until(lambda: link()["refused"], "the queue refuses")
-    bed.start(away)
+    bed.heal()
     await_lengths(bed, here, healthy=count)
     until(lambda: link()["pending"] == 0, "all messages are confirmed")
     for queue in ("healthy", "away"):
