@@ -65,6 +65,8 @@ constexpr auto kProblemWords = std::to_array<ProblemWords>({
     {"queue_out_of_service", "queue", "% is out of service", "queues are out of service",
      kOutageLevel},
     {"node_not_counted", "node", "", "nodes do not count for fault tolerance"},
+    {"node_vanished", "node", "", "nodes have vanished"},
+    {"discovery_failed", "node", "", ""},
     {"certificate_expired", "node", "", "certificates have expired on nodes"},
     {"inodes_low", "node", "", "nodes have few inodes left"},
     {"descriptors_low", "node", "", "nodes have few file descriptors left"},
