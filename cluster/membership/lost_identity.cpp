@@ -31,13 +31,15 @@ const char* dependence_on(raft::NodeId lost, const metadata::QueueDef& queue,
     return loss == Loss::vanished ? "lives there until net_ticktime has passed" : nullptr;
   if (queue.replicas.size() + queue.leaving.size() < 2) return "has no other copy";
   const LostIdentity::Group group = facts.queue(queue.uid);
-  if (!has_other_leader(group, lost, facts.standings, Ability::secure_queues))
+  const Standings copies = facts.copy_standings ? facts.copy_standings(queue.uid) : facts.standings;
+  if (!has_other_leader(group, lost, copies, Ability::secure_queues) ||
+      copies.of(group.leader).has(Reason::failed_copy))
     return "has no leader among the other nodes";
   const bool knows_voters = group.config != nullptr && !group.config->voters.empty();
   // One of two copies stays the leader only if it does not need the other's vote.
   if (!knows_voters && (queue.replicas.size() <= 2 || loss == Loss::vanished)) return nullptr;
-  const Survival left = survival(knows_voters ? *group.config : all_voting(queue.replicas),
-                                 facts.standings, Ability::secure_queues, {lost});
+  const Survival left = survival(knows_voters ? *group.config : all_voting(queue.replicas), copies,
+                                 Ability::secure_queues, {lost});
   return left.survives() ? nullptr : "has no majority among the other nodes";
 }
 

@@ -35,6 +35,8 @@ class LostIdentity {
     const Standings& standings;
     Group metadata;
     std::function<Group(metadata::QueueUid)> queue;
+    /// See MemberTable::copy_standings(). If it is empty, `standings` holds for all copies.
+    std::function<Standings(metadata::QueueUid)> copy_standings{};
   };
 
   /// Call for each request of the empty node, which repeats it until it is admitted.

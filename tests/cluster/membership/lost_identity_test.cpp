@@ -23,13 +23,13 @@ struct LostIdentityTest : testing::Test {
     ASSERT_TRUE(catalogue.apply(vhost));
   }
 
-  void declare(const std::vector<std::uint64_t>& copies) {
+  void declare(const std::vector<std::uint64_t>& copies, bool durable = true) {
     metadata::QueueDef def;
     def.vhost = "/";
     def.name = "q";
-    def.durable = true;
+    def.durable = durable;
     def.home = copies.front();
-    def.replicas = copies;
+    if (durable) def.replicas = copies;
     ASSERT_TRUE(catalogue.apply(metadata::DeclareQueue{def}));
   }
 
@@ -50,6 +50,25 @@ struct LostIdentityTest : testing::Test {
     EXPECT_EQ(ask_after(1) == "replaced", text == "replaced");
   }
 
+  /// The settled verdict on member 5 as a vanished one, while the copy of `failed` is out of
+  /// service.
+  std::string obstacle_to_removal(std::uint64_t failed = 0) {
+    const Standings standings([this](raft::NodeId node) { return table[node.value]; });
+    const auto copies = [&](metadata::QueueUid) {
+      return Standings([&](raft::NodeId node) {
+        return standings.of(node).set(Reason::failed_copy, node.value == failed);
+      });
+    };
+    const LostIdentity::Facts facts{catalogue,
+                                    standings,
+                                    {raft::NodeId(1), &voters},
+                                    [this](metadata::QueueUid) { return queue; },
+                                    copies};
+    const metadata::MemberDef& lost = *catalogue.find_member(std::uint64_t{5});
+    decision.obstacle_to_removal(lost, facts, now);
+    return decision.obstacle_to_removal(lost, facts, now += LostIdentity::kSettleMs);
+  }
+
   metadata::Catalogue catalogue;
   std::map<std::uint64_t, Standing> table{{5, {Reason::down}}};
   raft::Config voters = all_voting({1, 2, 3, 4, 5});
@@ -66,6 +85,17 @@ TEST_F(LostIdentityTest, TheMemberMustBeSilentBeforeAndAfterTheSettlingTime) {
   EXPECT_NE(ask_after(1), "replaced");
   EXPECT_NE(ask_after(LostIdentity::kSettleMs - 1), "replaced");
   EXPECT_EQ(ask_after(1), "replaced");
+}
+
+TEST_F(LostIdentityTest, AVanishedMemberStaysWhileTheOtherLeadersCopyHasFailed) {
+  declare({5, 3, 4});
+  EXPECT_EQ(obstacle_to_removal(), "");
+  EXPECT_THAT(obstacle_to_removal(3), testing::HasSubstr("has no leader among the other nodes"));
+}
+
+TEST_F(LostIdentityTest, AVanishedMemberStaysWhileItsNonDurableQueueExists) {
+  declare({5}, false);
+  EXPECT_THAT(obstacle_to_removal(), testing::HasSubstr("until net_ticktime has passed"));
 }
 
 TEST_F(LostIdentityTest, TheMetadataNeedsAMajorityOfSoundVoters) {
