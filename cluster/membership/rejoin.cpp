@@ -48,7 +48,7 @@ Error cannot_rebuild(const Error& damage, const Error& obstacle, const std::stri
 std::string Rejoin::member_to_return_through(const std::vector<PeerAnswer>& answers) const {
   const LocalState& self = env_.state();
   std::string name = member_that_reports_removal(self, answers);
-  if (name.empty() || may_return()) return name;
+  if (name.empty() || may_return() || self.force_boot) return name;
   const auto is_successor = [&self](const metadata::MemberDef& member) {
     return member.node_id == self.joining_as && member.ram == self.ram &&
            member.witness == self.witness;
@@ -82,7 +82,8 @@ void Rejoin::try_rebuild(const Error& damage, const Finished& done) {
 }
 
 void Rejoin::after_refusal(const Error& refusal, const Finished& done) {
-  if ((!may_return() && !awaits_admission()) || operations_.busy()) return done(refusal);
+  const bool is_wanted = may_return() || awaits_admission() || env_.state().force_boot;
+  if (!is_wanted || operations_.busy()) return done(refusal);
   operations_.probe_members([=, this](const std::vector<PeerAnswer>& answers) {
     const std::string member = member_to_return_through(answers);
     if (member.empty() || operations_.interrupted()) return done(refusal);

@@ -16,7 +16,7 @@ class Rejoin {
  public:
   using Finished = std::function<void(Result<void>)>;
 
-  /// Without `returns_after_removal`, a removed node stays outside until an operator acts.
+  /// Without `returns_after_removal`, a removed node stays outside until `force_boot` or a reset.
   /// `returns_as_ram_node` makes an exception for a RAM node. A node that has ended amid its own
   /// replacement always completes it.
   Rejoin(OperationsEnv& env, Operations& operations, bool returns_after_removal,
