@@ -33,6 +33,10 @@ groups:
         expr: warren_node_warnings{kind="inodes_low"} > 0
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has few inodes left"}
+      - alert: StoreKept
+        expr: warren_node_warnings{kind="store_kept"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} keeps a former store"}
       - alert: CertificateExpiring
         expr: warren_node_warnings{kind="certificate_expiring"} > 0
         labels: {severity: warning}

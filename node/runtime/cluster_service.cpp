@@ -227,18 +227,11 @@ Result<void> ClusterService::wipe_data() {
     if (ec) return make_error(Errc::io, "cannot delete " + store + ": " + ec.message());
     return {};
   }
-  const auto most = static_cast<std::size_t>(node_.config().get_int("warren.kept_stores"));
-  const auto kept = keep_store(node_.settings().data_dir, state().keep_store, most);
+  const auto kept = keep_store(node_.settings().data_dir, state().keep_store);
   if (!kept) return kept.error();
   warn(fmt::format("the former store is kept in {0}. It may hold messages that the cluster lacks: '{1}' "
                    "prints its messages. Delete the folder when it is no longer needed",
-                   kept->path, printed_command("rabbitmqctl export_kept_messages", {}, {kept->path})));
-  for (const std::string& path : kept->deleted)
-    warn(fmt::format("deleted {}, because this node keeps only {} former stores (warren.kept_stores). Messages "
-                     "that only that store held are lost", path, most));
-  if (kept->count >= most)
-    warn(fmt::format("this node keeps {} former stores, and deletes the oldest when it gives up another one "
-                     "(warren.kept_stores). Export the messages that you need", kept->count));
+                   *kept, printed_command("rabbitmqctl export_kept_messages", {}, {*kept})));
   return {};
 }
 

@@ -34,24 +34,24 @@ std::vector<std::pair<std::uint64_t, std::string>> numbered_stores(const std::st
 
 }  // namespace
 
-Result<KeptStore> keep_store(const std::string& data_dir, std::string_view label,
-                             std::size_t most) {
+Result<std::string> keep_store(const std::string& data_dir, std::string_view label) {
   const auto older = numbered_stores(data_dir);
-  KeptStore kept;
-  kept.path =
+  std::string path =
       fmt::format("{}/store.{}-{}", data_dir, label, older.empty() ? 1 : older.back().first + 1);
   std::error_code failed;
-  std::filesystem::rename(data_dir + "/store", kept.path, failed);
+  std::filesystem::rename(data_dir + "/store", path, failed);
   if (failed)
     return make_error(Errc::io,
-                      fmt::format("cannot move the store to {}: {}", kept.path, failed.message()));
+                      fmt::format("cannot move the store to {}: {}", path, failed.message()));
   if (auto synced = sync_directory(data_dir); !synced) return synced.error();
-  for (std::size_t i = 0; i + most <= older.size(); ++i) {
-    std::filesystem::remove_all(older[i].second, failed);
-    if (!failed) kept.deleted.push_back(older[i].second);
-  }
-  kept.count = older.size() + 1 - kept.deleted.size();
-  return kept;
+  return path;
+}
+
+std::vector<std::string> kept_stores(const std::string& data_dir, std::size_t most) {
+  std::vector<std::string> paths;
+  for (auto& [number, path] : numbered_stores(data_dir))
+    if (paths.size() < most) paths.push_back(std::move(path));
+  return paths;
 }
 
 }  // namespace warren::server

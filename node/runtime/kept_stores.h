@@ -1,6 +1,6 @@
 #pragma once
 // The stores that a node has abandoned automatically. It keeps them in its data directory, because
-// they may hold the last copy of confirmed messages.
+// they may hold the last copy of confirmed messages. Only an operator deletes them.
 
 #include <cstddef>
 #include <string>
@@ -11,15 +11,11 @@
 
 namespace warren::server {
 
-struct KeptStore {
-  std::string path;
-  std::vector<std::string> deleted;  ///< older ones that were beyond the bound
-  std::size_t count{0};              ///< number of kept stores, including this one
-};
-
 /// Renames `<data_dir>/store` to `store.<label>-<n>`, where n is above that of every kept store,
-/// and deletes all but the newest `most`.
-/// Requires: the store is closed, and `most` is at least 1. Errors: io.
-Result<KeptStore> keep_store(const std::string& data_dir, std::string_view label, std::size_t most);
+/// and returns the new path. Requires: the store is closed. Errors: io.
+Result<std::string> keep_store(const std::string& data_dir, std::string_view label);
+
+/// The paths of the oldest `most` kept stores. May wait for the disc.
+std::vector<std::string> kept_stores(const std::string& data_dir, std::size_t most);
 
 }  // namespace warren::server

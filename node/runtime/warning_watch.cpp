@@ -12,10 +12,12 @@
 #include <utility>
 
 #include "base/plumbing/json_reader.h"
+#include "base/text.h"
 #include "cluster/lifecycle/peer_status.h"
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/net/client_ports.h"
 #include "node/runtime/certificate_expiry.h"
+#include "node/runtime/kept_stores.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
 #include "node/runtime/shared_settings.h"
@@ -71,8 +73,8 @@ NodeWarnings certificate_warnings(const std::string& self,
 }
 
 /// May wait for the disc. A file system without a fixed number of inodes reports a total of 0.
-NodeWarnings shortage_warnings(const std::string& self, const std::string& data_dir,
-                               int descriptor_max) {
+NodeWarnings host_warnings(const std::string& self, const std::string& data_dir, int descriptor_max,
+                           std::int64_t stores_max) {
   constexpr fsfilcnt_t kPlentyOfInodes = 100'000;
   NodeWarnings found;
   if (open_files() * 5 > static_cast<std::size_t>(descriptor_max) * 4)
@@ -89,6 +91,12 @@ NodeWarnings shortage_warnings(const std::string& self, const std::string& data_
         fmt::format("the file system of {} on {} has less than 10 % of its inodes left; delete "
                     "files of other programs, or enlarge it",
                     data_dir, self)});
+  for (const std::string& path : kept_stores(data_dir, static_cast<std::size_t>(stores_max)))
+    found.insert(NodeWarning{
+        kStoreKept, self,
+        fmt::format("{} keeps a former store, which may hold messages that the cluster lacks; run "
+                    "'{}' on its host, and then delete the folder",
+                    self, printed_command("rabbitmqctl export_kept_messages", {}, {path}))});
   return found;
 }
 
@@ -173,8 +181,9 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
     if (shortages_.pending.is_started() && !shortages_.app.expired()) return;
     shortages_.app = app.life();
     shortages_.pending.start(app.store().reader(),
-                             std::bind_front(shortage_warnings, self(), node_.settings().data_dir,
-                                             app.ports().sockets().descriptor_max),
+                             std::bind_front(host_warnings, self(), node_.settings().data_dir,
+                                             app.ports().sockets().descriptor_max,
+                                             node_.config().get_int("warren.kept_stores")),
                              [] {});
   }
 

@@ -1,6 +1,7 @@
 #pragma once
-// Looks for expiring certificates, differing settings, and a shortage of descriptors or inodes. The
-// findings go to the log and to a WarningBoard. Owner: the node, on the loop's thread.
+// Looks for expiring certificates, differing settings, kept stores, and a shortage of descriptors
+// or inodes. The findings go to the log and to a WarningBoard. Owner: the node, on the loop's
+// thread.
 
 #include <array>
 #include <boost/json/object.hpp>
@@ -17,8 +18,10 @@ inline constexpr const char* kCertificateExpiring = "certificate_expiring";
 inline constexpr const char* kSettingDiffers = "setting_differs";
 inline constexpr const char* kDescriptorsLow = "descriptors_low";
 inline constexpr const char* kInodesLow = "inodes_low";
+inline constexpr const char* kStoreKept = "store_kept";
 inline constexpr std::array kWarningKinds{kCertificateExpired, kCertificateExpiring,
-                                          kSettingDiffers, kDescriptorsLow, kInodesLow};
+                                          kSettingDiffers,     kDescriptorsLow,
+                                          kInodesLow,          kStoreKept};
 
 class WarningWatch {
  public:

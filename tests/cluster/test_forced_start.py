@@ -91,9 +91,7 @@ def test_late_forced_nodes_join_the_successor_and_keep_their_stores(bed):
         bed.start(name)
     bed.until_running(ALL, set(ALL), 60)
     eq([body for name in ALL for body in bed.drain(name, "q")], numbers(5))
-    eq(kept_stores(bed, "n2"), ["store.kept-10", "store.kept-11"])
-    bed.await_log("n2", "deleted .*store.damaged-9.*only that store held are lost",
-                  "keeps 2 former stores")
+    eq(kept_stores(bed, "n2"), ["store.damaged-9", "store.kept-10", "store.kept-11"])
     eq(exported(bed, "n2", "store.kept-11", "--queue", "only here"),
        [("only here", "last copy"), ("only here", "behind it")])
     eq(exported(bed, "n3", "store.kept-1"),

@@ -208,3 +208,13 @@ def test_a_paused_node_blames_its_host(bed):
     bed["n1"].resume()
     until(lambda: stalls() > before, "the stall is counted")
     bed.await_log("n1", "the event loop .* the host is overloaded or was paused")
+
+
+@case(1, env=PLUGINS, weight=25, oracle=False)
+def test_a_kept_store_is_a_problem_until_it_is_deleted(bed):
+    folder = bed["n1"].lib / "mnesia" / bed["n1"].node / "store.kept-6"
+    folder.mkdir()
+    await_warning(bed, "n1", "store_kept", "export_kept_messages .*store.kept-6")
+    shows(bed.ctl("n1", "verdict", code=1).text, "store.kept-6.*delete the folder")
+    folder.rmdir()
+    await_end(bed, "n1", "store_kept")

@@ -349,7 +349,7 @@ const std::vector<OptionSpec>& warren_options() {
        .default_text = "5",
        .min = 1,
        .max = 1000,
-       .doc = "Number of former stores that a node keeps in its data directory. Beyond that it deletes the oldest."},
+       .doc = "Number of its former stores that a node reports as problems at a time, the oldest first. It deletes none."},
       {.key = "warren.compat_level",
        .type = choice,
        .default_text = word_default(defaults::kCompatLevel),

@@ -72,6 +72,7 @@ constexpr auto kProblemWords = std::to_array<ProblemWords>({
     {"descriptors_low", "node", "", "nodes have few file descriptors left"},
     {"certificate_expiring", "node", "", "certificates expire within 30 days on nodes"},
     {"setting_differs", "node", "", "settings differ between nodes"},
+    {"store_kept", "node", "", "former stores wait for an operator on nodes"},
     {"flags_disabled", "node", "", ""},
     {"no_room", "balancing", "", ""},
     {"node_slow", "node", "", "nodes are slow"},
