@@ -36,13 +36,20 @@ def test_no_session_is_present_after_its_queue_was_deleted(site, case):
     eq([client.connack.present, client.message().topic], [True, "t"])
 
 
-@rule()
-def test_a_session_is_present_until_its_last_queue_is_deleted(site):
-    site.stored("c", filters={"lost": 0, "kept": 1}).disconnect()
-    site.client().publish("kept")
+@rule({"offline": False, "connected": True})
+def test_a_session_that_has_lost_one_queue_is_not_present_and_keeps_the_other(site, connected):
+    client = site.stored("c", filters={"lost": 0, "kept": 1})
+    if not connected:
+        client.disconnect()
     delete(site, "mqtt-subscription-cqos0")
+    if connected:
+        client.last_packets()
+    site.client().publish("kept")
     client = site.stored("c")
-    eq([client.connack.present, client.message().topic], [True, "kept"])
+    eq([client.connack.present, client.message().topic], [False, "kept"])
+    client.disconnect()
+    client = site.stored("c")
+    eq(client.connack.present, True)
     client.disconnect()
     delete(site, "mqtt-subscription-cqos1")
     eq(site.stored("c").connack.present, False)

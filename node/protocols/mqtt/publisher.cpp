@@ -54,10 +54,11 @@ bool MqttPublisher::on_publish(mqtt::Publish publish, std::string* gathered) {
   encoder_.set_topic(publish.topic);
   const Result<void> routed = route();
   if (must_wait(routed, publish.qos != 0)) return false;
-  // A late message must not replace the retained one either. The resumed session repeats it.
-  if (publish.retain && publish.qos != 0 && context_.handle.outlives() &&
-      writer_.order().is_input_late(context_.caller))
-    return true;
+  // A late message must not replace the retained one either. A resumed session repeats it.
+  if (publish.retain && publish.qos != 0 && writer_.order().is_input_late(context_.caller)) {
+    if (context_.handle.outlives()) return true;
+    publish.retain = false;
+  }
   // A message for a held queue is staged if it can be, so that the client's acknowledgements and
   // pings are still read.
   const metadata::QueueUid held = routed ? writer_.held_by() : 0;

@@ -202,11 +202,12 @@ void MqttSession::open_session(mqtt_state::Connect wanted) {
 }
 
 void MqttSession::on_session_opened(bool present) {
-  if (present && context_->handle.has_lost_its_queues())
-    return fail(Reason::server_unavailable, "the queues of the session have just been deleted",
+  if (present && context_->handle.has_just_lost_queue())
+    return fail(Reason::server_unavailable, "a queue of the session has just been deleted",
                 LogLevel::warning, mqtt_state::Ending::without_will);
   const std::unique_ptr<Opening> opening = std::move(opening_);
-  mqtt::write_connack(output_, version_, Reason::success, present, opening->connack_properties);
+  mqtt::write_connack(output_, version_, Reason::success,
+                      present && !context_->handle.is_incomplete(), opening->connack_properties);
   state_ = ClientState::running;
   context_->caller.outage_wait.set_limit(OutageWait::kNoOwnLimit);
   owner_stamp = context_->handle.stamp();

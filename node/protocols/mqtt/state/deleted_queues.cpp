@@ -7,12 +7,18 @@
 
 namespace warren::broker::mqtt_state {
 
-bool has_lasting_queue(const Broker& broker, const std::string& vhost,
-                       std::span<const std::string> names) {
-  return std::ranges::any_of(names, [&](const std::string& name) {
+std::ptrdiff_t count_lasting_queues(const Broker& broker, const std::string& vhost,
+                                    std::span<const std::string> names) {
+  return std::ranges::count_if(names, [&](const std::string& name) {
     const metadata::QueueDef* def = broker.catalogue().find_queue(vhost, name);
     return def != nullptr && def->durable && !def->exclusive;
   });
+}
+
+bool lacks_recorded_queue(const Broker& broker, const std::string& vhost,
+                          const SessionRecord& session) {
+  return session.had_queues.value_or(false) &&
+         count_lasting_queues(broker, vhost, session.queues) < (session.had_both_queues ? 2 : 1);
 }
 
 const Entry* session_of_queue(const Broker& broker, const metadata::QueueDef& queue) {
@@ -46,12 +52,20 @@ void DeletedQueues::note(const Entry& entry, const std::string& queue) {
       entry.revision, is_connected_here || !session->had_queues.has_value(), is_connected_here};
 }
 
-bool DeletedQueues::has_lost_all(const Entry& entry, const SessionRecord& session) const {
+bool DeletedQueues::is_loss_noted(const Entry& entry) const {
   const auto noted = notes_.empty() ? notes_.end() : notes_.find({entry.vhost, entry.key});
-  const bool had_queues = session.had_queues.value_or(false) ||
-                          (noted != notes_.end() && noted->second.revision == entry.revision &&
-                           noted->second.had_queues);
-  return had_queues && !has_lasting_queue(broker_, entry.vhost, session.queues);
+  return noted != notes_.end() && noted->second.revision == entry.revision &&
+         noted->second.had_queues;
+}
+
+bool DeletedQueues::has_lost_any(const Entry& entry, const SessionRecord& session) const {
+  return session.has_lost_queue || is_loss_noted(entry) ||
+         lacks_recorded_queue(broker_, entry.vhost, session);
+}
+
+bool DeletedQueues::has_lost_all(const Entry& entry, const SessionRecord& session) const {
+  return has_lost_any(entry, session) &&
+         count_lasting_queues(broker_, entry.vhost, session.queues) == 0;
 }
 
 bool DeletedQueues::visit_some(bool leads, std::size_t most,

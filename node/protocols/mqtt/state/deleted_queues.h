@@ -15,9 +15,12 @@
 
 namespace warren::broker::mqtt_state {
 
-/// Whether one of the names belongs to a queue of a persistent session.
-bool has_lasting_queue(const Broker& broker, const std::string& vhost,
-                       std::span<const std::string> names);
+/// The number of the names that belong to queues of a persistent session.
+std::ptrdiff_t count_lasting_queues(const Broker& broker, const std::string& vhost,
+                                    std::span<const std::string> names);
+/// Whether a queue that existed when the record was written has been deleted.
+bool lacks_recorded_queue(const Broker& broker, const std::string& vhost,
+                          const SessionRecord& session);
 /// Returns the entry of the session that the queue belongs to, or null.
 const Entry* session_of_queue(const Broker& broker, const metadata::QueueDef& queue);
 
@@ -32,6 +35,8 @@ class DeletedQueues {
   void note(const Entry& entry, const std::string& queue);
   /// Whether the session has had queues, and has none left.
   bool has_lost_all(const Entry& entry, const SessionRecord& session) const;
+  /// Whether the session has lost a queue since its client was last told so.
+  bool has_lost_any(const Entry& entry, const SessionRecord& session) const;
   bool empty() const { return notes_.empty(); }
   /// Looks at the next `most` notes, and calls `end` for each session that this node should end.
   /// Returns false after the last note.
@@ -44,6 +49,8 @@ class DeletedQueues {
     bool had_queues{false};  ///< counts only for that revision of the entry
     bool was_connected_here{false};
   };
+
+  bool is_loss_noted(const Entry& entry) const;
 
   Broker& broker_;
   std::map<Id, Note> notes_;

@@ -13,6 +13,14 @@ namespace warren::broker::mqtt_state {
 namespace {
 
 constexpr std::uint8_t kEntryVersion = 1;
+constexpr unsigned kHadQueuesBit = 1, kHadBothQueuesBit = 2, kHasLostQueueBit = 4;
+
+std::uint8_t queue_bits_of(const SessionRecord& session) {
+  if (!session.had_queues.value_or(false)) return 0;
+  return static_cast<std::uint8_t>(kHadQueuesBit |
+                                   (session.had_both_queues ? kHadBothQueuesBit : 0) |
+                                   (session.has_lost_queue ? kHasLostQueueBit : 0));
+}
 
 std::string with_packet_id(std::string prefix, std::uint16_t packet_id) {
   ByteWriter(prefix).u16(packet_id);
@@ -77,7 +85,7 @@ std::string encode(const SessionRecord& session) {
     if (!session.will->user.empty() || has_later_fields) out.str32(session.will->user);
   }
   if (has_later_fields) out.u64(session.stamp);
-  if (session.had_queues.has_value()) out.u8(*session.had_queues ? 1 : 0);
+  if (session.had_queues.has_value()) out.u8(queue_bits_of(session));
   if (session.offline_revision != 0) {
     out.u64(session.offline_revision);
     out.u32(session.offline_s);
@@ -104,7 +112,12 @@ std::optional<SessionRecord> decode_session(std::string_view value) {
     if (in.ok() && in.remaining() > 0) will.user = in.str32();
   }
   if (in.ok() && in.remaining() > 0) session.stamp = in.u64();
-  if (in.ok() && in.remaining() > 0) session.had_queues = in.u8() != 0;
+  if (in.ok() && in.remaining() > 0) {
+    const unsigned bits = in.u8();
+    session.had_queues = bits != 0;
+    session.had_both_queues = (bits & kHadBothQueuesBit) != 0;
+    session.has_lost_queue = (bits & kHasLostQueueBit) != 0;
+  }
   if (in.ok() && in.remaining() > 0) session.offline_revision = in.u64();
   if (in.ok() && in.remaining() > 0) session.offline_s = in.u32();
   return in.ok() ? std::optional(std::move(session)) : std::nullopt;

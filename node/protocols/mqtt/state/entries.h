@@ -55,6 +55,9 @@ struct SessionRecord {
   std::uint64_t offline_revision{0};
   /// The session has been offline for at least this long. Stored only with `offline_revision`.
   std::uint32_t offline_s{0};
+  // These share the byte of `had_queues`, which older releases only compare with 0.
+  bool had_both_queues{false};
+  bool has_lost_queue{false};  ///< and its client has not been told yet
 };
 
 /// The value of an entry in the outbox.

@@ -6,6 +6,7 @@
 #include "node/broker/broker.h"
 #include "node/protocols/mqtt/state/budgets.h"
 #include "node/protocols/mqtt/state/entries.h"
+#include "node/protocols/mqtt/state/sessions.h"
 #include "node/wire/mqtt/topic.h"
 
 namespace warren::broker::mqtt_state {
@@ -17,9 +18,8 @@ void retain(Broker& broker, const std::string& vhost, const StoredMessage& messa
   if (auto room = check_budget(broker, change); !room) return done(std::move(room));
   if (auto room = apply_vhost_limits(broker.catalogue(), change); !room)
     return done(std::move(room));
-  std::vector<metadata::Command> commands;
-  commands.emplace_back(std::move(change));
-  broker.apply_all(std::move(commands), std::move(done));
+  sessions_of(broker).retained_writes().add(std::move(change), message.view().timestamp_ms(),
+                                            std::move(done));
 }
 
 RetainedWalk::RetainedWalk(std::string vhost, std::string filter)

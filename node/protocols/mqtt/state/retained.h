@@ -21,8 +21,8 @@ class Broker;
 namespace warren::broker::mqtt_state {
 
 /// Replaces the retained message of the topic, or clears it if the body is empty. `done` is called
-/// once, when the change is on a majority of the discs and every node that serves clients has it.
-/// Successful calls are answered in order.
+/// once, when the change is on a majority of the discs and every node that serves clients has it,
+/// or when a newer message has taken its place. Successful calls for a topic are answered in order.
 /// Errors: exhausted (the budget, or the limit of the virtual host); timeout or unavailable (no
 /// majority).
 void retain(Broker& broker, const std::string& vhost, const StoredMessage& message,

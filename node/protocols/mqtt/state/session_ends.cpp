@@ -118,7 +118,10 @@ void SessionEnds::store(const Entry& entry, SessionRecord session, Done done) {
     if (session.ends_ms <= now)
       session.ends_ms = now + static_cast<std::uint64_t>(time_left(entry, session));
   }
-  session.had_queues = has_lasting_queue(broker_, entry.vhost, session.queues);
+  session.has_lost_queue = deleted_.has_lost_any(entry, session);
+  const auto queue_count = count_lasting_queues(broker_, entry.vhost, session.queues);
+  session.had_queues = queue_count != 0;
+  session.had_both_queues = queue_count > 1;
   std::uint64_t due = ended ? SessionRecord::kNever : session.ends_ms;
   if (session.will) due = std::min(due, session.will_ms);
   if (ended && !session.will)

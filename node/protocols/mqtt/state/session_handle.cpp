@@ -94,13 +94,16 @@ void SessionHandle::note_disconnect(Ending ending, std::uint32_t expiry_s) {
   if (connection_ != nullptr) connection_->asked_end.emplace(ending, expiry_s);
 }
 
-bool SessionHandle::has_lost_its_queues() const {
+bool SessionHandle::has_just_lost_queue() const {
   if (connection_ == nullptr || connection_->sessions == nullptr) return false;
   const Broker& broker = connection_->sessions->broker();
   const Entry* entry = find_entry(broker, connection_->vhost, session_key(connection_->client_id));
   const auto session = entry == nullptr ? std::nullopt : decode_session(entry->value);
-  return session && session->had_queues.value_or(false) &&
-         !has_lasting_queue(broker, connection_->vhost, session->queues);
+  return session && lacks_recorded_queue(broker, connection_->vhost, *session);
+}
+
+bool SessionHandle::is_incomplete() const {
+  return connection_ != nullptr && connection_->is_incomplete;
 }
 
 bool SessionHandle::outlives() const { return connection_ != nullptr && connection_->outlives; }

@@ -103,8 +103,11 @@ class SessionHandle {
   std::uint64_t stamp() const;
   /// The client has sent DISCONNECT. These values count however the connection ends from now on.
   void note_disconnect(Ending ending, std::uint32_t expiry_s);
-  /// Whether the last queue of the resumed session has been deleted while open() was under way.
-  bool has_lost_its_queues() const;
+  /// Whether a queue of the resumed session has been deleted while open() was under way.
+  bool has_just_lost_queue() const;
+  /// Whether the session had lost one of its queues before. It goes on with the other one, but its
+  /// client must be told that no session is present, so that it subscribes again.
+  bool is_incomplete() const;
 
   // The following calls require that open() has succeeded. They are needed only if outlives().
 

@@ -235,14 +235,15 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
   const auto former = entry == nullptr ? std::nullopt : decode_session(entry->value);
   const bool held = entry != nullptr && entry->holder != 0;
   // Queues without an entry, as an import of definitions leaves them, count as a session.
-  const bool has_queue = has_lasting_queue(broker_, connect.vhost, connect.queues);
-  const bool lasts = !former ? has_queue
+  const auto queue_count = count_lasting_queues(broker_, connect.vhost, connect.queues);
+  const bool lasts = !former ? queue_count != 0
                      : held  ? former->expiry_s > 0
                              : !ends_.has_ended(*entry, *former, waited_ms);
   // An earlier claim of this connection may have been stored although it reported a failure.
   const bool is_own_creation = former && former->stamp == connection->stamp && !opening.present;
   opening.present = lasts && !is_own_creation && !connect.clean_start &&
                     !(former && ends_.deleted_queues().has_lost_all(*entry, *former));
+  connection->is_incomplete |= former && ends_.deleted_queues().has_lost_any(*entry, *former);
 
   const std::string key = session_key(connect.client_id);
   SessionChange next{
@@ -252,6 +253,8 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
   if (!opening.present) {
     ends_.discard(next, connect.client_id, connect.queues);
     if (former) ends_.discard(next, connect.client_id, former->queues);
+  } else if (connection->is_incomplete) {
+    ends_.discard(next, connect.client_id, {});  // The client forgets its packet ids too.
   }
   const bool recorded = connect.expiry_s > 0 || connect.will || opening.present;
   if (!recorded && entry == nullptr && next.queues.empty()) return answer(*connection, false);
@@ -265,7 +268,8 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
                                        .queues = connect.queues,
                                        .will = connect.will,
                                        .stamp = connection->stamp,
-                                       .had_queues = opening.present && has_queue})});
+                                       .had_queues = opening.present && queue_count != 0,
+                                       .had_both_queues = queue_count > 1})});
   else
     next.change.erase.push_back(key);
   // A client that returns needs no free memory, because it comes to empty its queue.

@@ -17,6 +17,7 @@
 #include "node/protocols/mqtt/state/budgets.h"
 #include "node/protocols/mqtt/state/delayed_wills.h"
 #include "node/protocols/mqtt/state/outbox.h"
+#include "node/protocols/mqtt/state/retained_writes.h"
 #include "node/protocols/mqtt/state/returning_clients.h"
 #include "node/protocols/mqtt/state/session_ends.h"
 #include "node/protocols/mqtt/state/session_handle.h"
@@ -44,6 +45,7 @@ struct Connection {
   std::uint64_t stamp{0};     ///< of two connections with one client id, the higher one stays
   Millis opened_ms{0};
   bool outlives{false};
+  bool is_incomplete{false};  ///< see SessionHandle
   /// How the client has asked to end the connection, and with which session expiry interval.
   std::optional<std::pair<Ending, std::uint32_t>> asked_end;
   std::unique_ptr<Opening> opening;
@@ -77,6 +79,7 @@ class Sessions final : public ClientStateKeeper {
   Broker& broker() const { return broker_; }
   StateBytes budgets() const { return budgets_; }
   Outbox& outbox() { return outbox_; }
+  RetainedWrites& retained_writes() { return retained_writes_; }
   std::weak_ptr<char> life() const { return alive_; }
 
   // For the Sweeper.
@@ -113,6 +116,7 @@ class Sessions final : public ClientStateKeeper {
   StateBytes budgets_;
   Outbox outbox_;
   SessionEnds ends_;
+  RetainedWrites retained_writes_{broker_};
   ReturningClients returning_{broker_};
   DelayedWills delayed_wills_{broker_, ends_, returning_};
   std::unique_ptr<Sweeper> sweeper_;

@@ -107,6 +107,27 @@ TEST_F(MqttStateTest, TheLossOfAQueueIsRememberedAcrossARestartOfAllNodes) {
   EXPECT_TRUE(present(connect(2, wish)));
 }
 
+TEST_F(MqttStateTest, TheLossOfOneOfTwoQueuesIsReportedOnceAlsoAfterARestartOfAllNodes) {
+  for (const bool connected : {false, true}) {
+    Connect wish = persistent(connected ? "a" : "b");
+    const std::string prefix = "mqtt-subscription-" + wish.client_id;
+    wish.queues = {prefix + "qos0", prefix + "qos1"};
+    auto device = connect(2, wish);
+    for (const std::string& name : wish.queues) queue_on(1, name);
+    if (!connected) device.reset();
+    settle();
+    everywhere(metadata::DeleteQueue{"/", wish.queues[0]});
+    device.reset();
+    settle();
+    for (const MemberId id : {1, 2, 3}) crash(id);
+    for (const MemberId id : {1, 2, 3}) start(id);
+    run(5'000);
+    EXPECT_TRUE(connect(3, wish)->handle.is_incomplete()) << connected;
+    EXPECT_FALSE(connect(2, wish)->handle.is_incomplete()) << connected;
+    EXPECT_NE(broker(1).catalogue().find_queue("/", wish.queues[1]), nullptr);
+  }
+}
+
 TEST_F(MqttStateTest, ASessionOfAnOlderReleaseIsPresentUntilItsQueueIsDeleted) {
   Connect wish = persistent("a");
   wish.queues = {kQueueOfA};
