@@ -40,6 +40,7 @@ class Pacer {
   // ---- for the node's owner
   /// A client waits for the group, so its work goes before that of idle groups.
   void hurry(storage::GroupUid uid);
+  bool holds_elections() const { return holds_elections_; }
   /// Ends PacingOptions::holds_elections.
   void allow_elections();
   /// Sets raft::Options::yields_catch_up for all paced groups.

@@ -345,7 +345,11 @@ void RollbackGuard::update_permits() {
     const Millis now = node_.clock_.steady_ms();
     const bool has_waited = times_.greet_until != 0 && now >= times_.greet_until;
     if ((!all_greeted && !has_waited && !own.metadata) || now < times_.isolated_until) return;
-    const bool queues = all_greeted || links_.has_leader();
+    // A node that has lost metadata may have forgotten the deletion of a queue, and would revive it
+    // with a node that has missed it. It drops such copies before it allows elections.
+    const bool may_have_deleted_copies =
+        node_.promises_.contains(kMetadataGroup) && node_.pacer_->holds_elections();
+    const bool queues = (all_greeted || links_.has_leader()) && !may_have_deleted_copies;
     if (!own.metadata || queues) {
       woken_to_ = queues ? 0 : kMetadataGroup - 1;
       permit(true, queues);
