@@ -112,8 +112,7 @@ std::size_t Context::held_bytes() const {
   return sum;
 }
 
-/// As with the default exchange, a node that is cut off goes on serving the streams that it
-/// reaches.
+/// A node that is cut off goes on answering queries about the streams that it knows.
 bool Context::doubts_streams() const {
   return !broker().env().freshness().is_current && !broker().env().lacks_majority();
 }

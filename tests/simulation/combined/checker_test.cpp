@@ -184,18 +184,12 @@ TEST_F(HistoryCheckerTest, OnlyACutOffNodeMayAnswerADeclarationForADeletedQueue)
   EXPECT_EQ(broken(), "");
 }
 
-TEST_F(HistoryCheckerTest, OnlyTheCutOffNodeWithItsOnlyCopyMayConfirmForADeletedQueue) {
+TEST_F(HistoryCheckerTest, NotEvenTheCutOffNodeWithItsOnlyCopyMayConfirmForADeletedQueue) {
   request(Request::Kind::delete_queue, 13, 14);
   request(Request::Kind::declare, 15, 16);
-  Message& message = publish(20);
+  publish(20);
   set_fault(Fault::Kind::muteness, {0}, 10, 30);
-  EXPECT_EQ(broken(), "loss-has-a-reason");
   queue().only_copy[0] = {{}};
-  EXPECT_EQ(broken(), "");
-  set_fault(Fault::Kind::muteness, {0}, 18, 30);
-  EXPECT_EQ(broken(), "loss-has-a-reason");
-  set_fault(Fault::Kind::muteness, {0, 1}, 10, 30);
-  message.publishes.back().connection = 1;
   EXPECT_EQ(broken(), "loss-has-a-reason");
 }
 

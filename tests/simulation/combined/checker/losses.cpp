@@ -68,17 +68,6 @@ Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
   return nullptr;
 }
 
-/// A cut-off node that has a queue's only copy serves it until the node learns of its deletion.
-bool may_enter_deleted_queue(const Evidence& evidence, QueueId queue, const Message& message,
-                             Span absence) {
-  const int node = evidence.history.connections[message.publishes.back().connection].node;
-  const Span arrival = evidence.arrival_of(message);
-  return std::ranges::any_of(evidence.faults_during(arrival), [&](const Fault* fault) {
-    return fault->cuts_node_off() && fault->nodes.contains(node) && fault->span.overlaps(absence) &&
-           evidence.hits_only_copy(Fault{.nodes = {node}}, queue, arrival);
-  });
-}
-
 Reason lost_with_topology(const Evidence& evidence, QueueId queue, const Message& message) {
   if (evidence.history.queues[queue].lifetime != Queue::Lifetime::permanent) return nullptr;
   const Span arrival = evidence.arrival_of(message);
@@ -91,8 +80,6 @@ Reason lost_with_topology(const Evidence& evidence, QueueId queue, const Message
     if (arrival.begin <= known_at(absence.end) &&
         (!evidence.history.is_operated || arrival.end >= absence.begin))
       return "queue deleted";
-    if (may_enter_deleted_queue(evidence, queue, message, absence))
-      return "queue deleted while the node with its only copy was cut off";
   }
   for (const Request& request : evidence.history.requests) {
     if (request.kind != Request::Kind::unbind || request.queue != queue) continue;
