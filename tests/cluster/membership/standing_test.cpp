@@ -23,6 +23,20 @@ class StandingTest : public testing::Test {
   const Standings standings_{[this](raft::NodeId node) { return rows_[node.value]; }};
 };
 
+TEST_F(StandingTest, FailedCopiesCountOnlyBesideASoundOne) {
+  const auto spare = [this] {
+    return survival(all_voting({1, 2, 3}), standings_, Ability::secure_queues).spare();
+  };
+  rows_[3] = {Reason::failed_copy};
+  EXPECT_TRUE(survives_first(Ability::secure_queues));
+  EXPECT_EQ(spare(), 1U);
+  rows_[2] = {Reason::failed_copy};
+  EXPECT_FALSE(survives_first(Ability::secure_queues));
+  EXPECT_EQ(spare(), 0U);
+  rows_[2] = {Reason::witness};
+  EXPECT_FALSE(survives_first(Ability::secure_queues));
+}
+
 TEST_F(StandingTest, ASlowNodeCountsButDoesNotLead) {
   rows_[3] = {Reason::slow};
   EXPECT_TRUE(survives_first(Ability::secure_queues));

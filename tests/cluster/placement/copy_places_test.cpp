@@ -137,5 +137,45 @@ TEST(CopyPlacesTest, ANewQueueAvoidsDiscsThatAreShortOrBeingEmptied) {
   EXPECT_EQ(first_copies(def, plan, true), (std::vector<std::uint64_t>{1, 4, 5, 2, 3}));
 }
 
+/// Node 1 is down for good, node 2 stops, and nodes 3 to 5 stay.
+CopyPlan plan_with_a_stop() {
+  return {3,
+          {{.node = 1, .away = true, .may_stay_away = true},
+           {.node = 2, .away = true, .stops = true, .may_stay_away = true},
+           {3},
+           {4},
+           {5}}};
+}
+
+TEST(CopyPlacesTest, AStopReplacesAnAbsentCopyOnlyIfTheStoppingOneDecides) {
+  CopyPlan plan = plan_with_a_stop();
+  EXPECT_EQ(change_before_stop(queue_on({1, 2, 3}), plan, 3, 0), (CopyChange{4, 1}));
+  EXPECT_EQ(change_before_stop(queue_on({2, 3, 4}), plan, 3, 0), std::nullopt);
+  EXPECT_EQ(change_before_stop(queue_on({1, 3, 4}), plan, 3, 0), std::nullopt);
+  plan.places[0].may_stay_away = false;
+  EXPECT_EQ(change_before_stop(queue_on({1, 2, 3}), plan, 3, 0), std::nullopt);
+}
+
+TEST(CopyPlacesTest, AStopMovesAnOnlyCopyButNotOneOfTwo) {
+  CopyPlan plan = plan_with_a_stop();
+  plan.copies = 2;
+  EXPECT_EQ(change_before_stop(queue_on({2, 3}), plan, 3, 0), std::nullopt);
+  plan.copies = 1;
+  EXPECT_EQ(change_before_stop(queue_on({2}), plan, 2, 0), (CopyChange{3, 2}));
+  plan.places[1].may_stay_away = false;
+  EXPECT_EQ(change_before_stop(queue_on({2}), plan, 2, 0), std::nullopt);
+}
+
+TEST(CopyPlacesTest, AStopFillsANodeWithRoomAndPrefersTheZoneThatLacksACopy) {
+  CopyPlan plan = plan_with_a_stop();
+  plan.places[0].zone = plan.places[4].zone = "a";
+  plan.places[2].zone = plan.places[3].zone = "b";
+  EXPECT_EQ(change_before_stop(queue_on({1, 2, 3}), plan, 3, 100), (CopyChange{5, 1}));
+  plan.places[4].room = 150;
+  EXPECT_EQ(change_before_stop(queue_on({1, 2, 3}), plan, 3, 100), (CopyChange{4, 1}));
+  plan.places[3].is_short = true;
+  EXPECT_EQ(change_before_stop(queue_on({1, 2, 3}), plan, 3, 100), std::nullopt);
+}
+
 }  // namespace
 }  // namespace warren::queue_logs
