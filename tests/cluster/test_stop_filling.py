@@ -2,9 +2,13 @@
 
 import time
 
+import pika
+
+import test_mqtt_failover as mqtt
 from harness import case, check, eq, shows, until
 from test_accounting import OURS
 from test_copies import ALL, QUORUM, leader
+from test_delayed import held
 from test_http import get, queue_at
 from test_lag import QUEUES, UPGRADE
 from test_out_of_service import fail, numbers, problems
@@ -21,6 +25,12 @@ def holders(bed, asked, queue):
     return {name.partition("@")[2] for name in row["members"] or ()}
 
 
+def replace_hosts(bed):
+    for old, new, through in (("n1", "n4", "n2"), ("n2", "n5", "n4"), ("n3", "n6", "n4")):
+        bed[old].stop()
+        bed.join(new, through)
+
+
 def counts(bed, asked):
     return {row["name"]: row["messages"] for row in bed.rows(asked, "list_queues", "name", "messages")}
 
@@ -35,9 +45,7 @@ def test_queues_of_every_type_follow_hosts_that_are_replaced_in_turn(bed):
         for body in numbers(10):
             channel.basic_publish("", name, body, PERSISTENT)
     channel.connection.close()
-    for old, new, through in (("n1", "n4", "n2"), ("n2", "n5", "n4"), ("n3", "n6", "n4")):
-        bed[old].stop()
-        bed.join(new, through)
+    replace_hosts(bed)
     until(lambda: counts(bed, "n6") == dict.fromkeys(KINDS, 10), "all queues have their messages",
           last=lambda: counts(bed, "n6"))
     eq(len(holders(bed, "n6", "one_quorum")), 1)
@@ -106,3 +114,22 @@ def test_the_last_copy_in_service_fails_every_check_before_a_restart(bed):
     bed.ctl(sound, "await_online_quorum_plus_one", **UPGRADE)
     bed.ctl(sound, "drain", **UPGRADE)
     eq(bed.drain(first, "q"), numbers(11))
+
+
+@case(6, joined=False, weight=25, oracle=False, env=mqtt.PLUGIN, conf=RECONCILE + "auto_remove = true\n")
+def test_mqtt_state_and_delayed_messages_follow_hosts_that_are_replaced_in_turn(bed):
+    for name in ("n2", "n3"):
+        bed.join(name, "n1")
+    channel = bed.channel("n1", confirm=True)
+    channel.exchange_declare("later", "x-delayed-message", durable=True,
+                             arguments={"x-delayed-type": "fanout"})
+    channel.basic_publish("later", "", "due",
+                          pika.BasicProperties(delivery_mode=2, headers={"x-delay": 3_600_000}))
+    channel.connection.close()
+    device = mqtt.Device(bed, "n1", "device")
+    device.publish("state", "on", retain=True)
+    device.close()
+    replace_hosts(bed)
+    until(lambda: held(bed, "n6") == 1, "the delayed message is there", last=lambda: held(bed, "n6"))
+    eq(mqtt.retained(bed, "n6"), ["state"])
+    eq(mqtt.Device(bed, "n6", "device").present, 1)
