@@ -88,7 +88,6 @@ class Member {
   }
   /// Whether this node is in maintenance mode or about to stop.
   bool is_resting() const { return !standings().can(self(), membership::Ability::stay); }
-  bool is_draining() const { return standings().of(self()).has(membership::Reason::maintenance); }
 };
 
 }  // namespace warren::lifecycle

@@ -169,7 +169,8 @@ void VoteHandOver::hand_votes_over(Millis last, std::function<void()> done) {
 
 void VoteHandOver::about_to_rest(Completion done) {
   const Member* app = host_.member();
-  const bool on_disc = env_.state().rested && app != nullptr && app->is_draining();
+  const bool on_disc = env_.state().rested && app != nullptr &&
+                       app->standings().of(app->self()).has(membership::Reason::maintenance);
   if (on_disc || env_.state().ram || env_.state().alone()) return done({});
   membership::LocalState state = env_.state();
   state.rested = true;
