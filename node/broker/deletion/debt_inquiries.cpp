@@ -86,6 +86,29 @@ std::optional<RemovedRoutes> routes_removed_by(const metadata::Command& command)
   return std::nullopt;
 }
 
+/// A member whose stream has broken keeps its session for a while, and still counts as the leader
+/// of its queues.
+bool has_interrupted_session(Broker& broker, metadata::QueueUid uid) {
+  const metadata::QueueDef* const def = broker.catalogue().find_queue(uid);
+  return def != nullptr &&
+         std::ranges::any_of(broker.catalogue().members(), [&](const auto& entry) {
+           const auto& [member, node] = entry;
+           return !node.witness && member != broker.options().self &&
+                  !broker.pipes().answers(member) &&
+                  broker.pipes().remote(*def, member)->link().open();
+         });
+}
+
+/// Waits for a whole tick without such a session, because the queues learn of its end in batches.
+void repeat_later(Broker& broker, std::vector<std::function<void()>>& line, metadata::QueueUid uid,
+                  Millis until, std::function<void()> inquiry) {
+  if (broker.steady_ms() >= until || !has_interrupted_session(broker, uid))
+    return line.push_back(std::move(inquiry));
+  line.emplace_back([&broker, &line, uid, until, inquiry = std::move(inquiry)] {
+    repeat_later(broker, line, uid, until, inquiry);
+  });
+}
+
 Millis last_failover_of(const Broker& broker) {
   const auto& recent = broker.failovers().recent();
   return recent.empty() ? 0 : recent.front().wall_ms;
@@ -137,9 +160,11 @@ void DebtInquiries::ask_all_sources(const metadata::DeleteQueue& deletion, Done 
   if (until == 0) until = broker_.steady_ms() + kSourcePatienceMs;
   ask(deletion, [this, deletion, done = std::move(done), until,
                  failover = last_failover_of(broker_)](DebtCount owed) {
-    owed.is_complete &= !has_unserved_source(deletion) && failover == last_failover_of(broker_);
+    owed.is_complete &= !has_interrupted_session(broker_, deletion.uid) &&
+                        !has_unserved_source(deletion) && failover == last_failover_of(broker_);
     if (owed.is_complete || owed.count != 0 || broker_.steady_ms() >= until) return done(owed);
-    repeated_.emplace_back([=, this] { ask_all_sources(deletion, done, until); });
+    repeat_later(broker_, repeated_, deletion.uid, until,
+                 [=, this] { ask_all_sources(deletion, done, until); });
   });
 }
 

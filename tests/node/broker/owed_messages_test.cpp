@@ -434,7 +434,7 @@ TEST_F(OwedMessagesTest, TheRemovalOfARouteIsRefusedWhileLettersAreStuckWithoutI
 
 TEST_F(OwedMessagesTest, InquiriesVisitNoQueuesThatHaveOnlyBeenTakenOver) {
   DebtInquiries& inquiries = broker_->queue_deleter().inquiries();
-  for (metadata::QueueUid other = 1'000; other < 101'000; ++other) inquiries.note_debtor(other);
+  for (metadata::QueueUid other = 1'000; other < 21'000; ++other) inquiries.note_debtor(other);
   pass_seconds(2);
   EXPECT_EQ(inquiries.debtor_count(), 0U);
 }

@@ -17,6 +17,13 @@ class AnnouncedDeletionTest : public GroupTest {
     metadata::PutCluster cluster;
     cluster.def = {std::string(16, 'c'), "rabbit@n1", {"lasting_transfers"}};
     everywhere(cluster);
+    for (const Node& each : nodes_) {
+      metadata::PutMember member;
+      member.def.id = each.id;
+      member.def.node_id = std::string(16, static_cast<char>('a' + each.id));
+      member.def.name = "rabbit@n" + std::to_string(each.id);
+      everywhere(member);
+    }
     declare();
     next_uid_ = uid_ + 1;
     queue_on(2, "target");
@@ -78,6 +85,8 @@ TEST_F(AnnouncedDeletionTest, TheLeaderProposesNoDeletionBeforeASilentCopyIsGive
 
 TEST_F(AnnouncedDeletionTest, AQueueIsNotKnownToBeEmptyWhileASourceHasNoLeader) {
   kill(1);
+  for (const MemberId member : {2, 3}) give_up(member, 1, true);
+  pass(50);
   expect_target_to_stay();
   delete_through(2, "target");
   EXPECT_FALSE(is_listed("target"));
@@ -92,7 +101,8 @@ TEST_F(AnnouncedDeletionTest, AnEmptyQueueIsDeletedOnceItsSourceHasTheNextLeader
   kill(1);
   delete_through(2, "target", {.empty = true});
   pass_seconds(1);
-  EXPECT_TRUE(is_listed("target"));
+  EXPECT_TRUE(is_listed("target")) << "the session with the leader has not ended yet";
+  for (const MemberId member : {2, 3}) give_up(member, 1, true);
   elect(3);
   pass_seconds(3);
   EXPECT_FALSE(is_listed("target"));
