@@ -11,6 +11,7 @@
 #include "node/broker/attribution.h"
 #include "node/broker/memory/definition_room.h"
 #include "node/broker/object_limits.h"
+#include "node/broker/policies/queue_arguments.h"
 
 namespace warren::broker {
 
@@ -73,6 +74,54 @@ struct SuperStreamCreation : std::enable_shared_from_this<SuperStreamCreation> {
 };
 
 }  // namespace
+
+Result<std::vector<metadata::Command>> super_stream_declarations(
+    const metadata::Catalogue& catalogue, const std::string& vhost, const std::string& name,
+    const std::vector<std::string>& keys, const FieldTable& arguments) {
+  if (name.empty() || name.starts_with("amq."))
+    return make_error(Errc::invalid_argument,
+                      fmt::format("'{}' is no name for a super stream", name));
+  if (catalogue.find_exchange(vhost, name) != nullptr)
+    return make_error(Errc::already_exists,
+                      fmt::format("There is already an exchange '{}' in vhost '{}'", name, vhost));
+  metadata::ExchangeDef exchange{vhost, name, "direct"};
+  exchange.arguments.set("x-super-stream", FieldValue(true));
+  std::vector<metadata::Command> commands{metadata::DeclareExchange{exchange}};
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    metadata::QueueDef stream{vhost, fmt::format("{}-{}", name, keys[i])};
+    stream.type = metadata::QueueType::stream;
+    stream.arguments = arguments;
+    if (auto valid = validate_queue_arguments(stream); !valid) return valid.error();
+    if (catalogue.find_queue(vhost, stream.name) != nullptr)
+      return make_error(
+          Errc::already_exists,
+          fmt::format("There is already a queue '{}' in vhost '{}'", stream.name, vhost));
+    metadata::BindingDef binding{vhost, name, stream.name, true, keys[i]};
+    binding.arguments.set("x-stream-partition-order", FieldValue(static_cast<std::int64_t>(i)));
+    stream.level = catalogue.cluster().level;
+    commands.emplace_back(metadata::DeclareQueue{std::move(stream)});
+    commands.emplace_back(metadata::Bind{std::move(binding)});
+  }
+  return commands;
+}
+
+Result<std::vector<metadata::Command>> super_stream_deletions(const metadata::Catalogue& catalogue,
+                                                              const std::string& vhost,
+                                                              const std::string& name) {
+  const auto* exchange = catalogue.find_exchange(vhost, name);
+  if (exchange == nullptr || exchange->arguments.find("x-super-stream") == nullptr)
+    return make_error(Errc::not_found,
+                      fmt::format("no super stream '{}' in vhost '{}'", name, vhost));
+  std::vector<metadata::Command> commands;
+  for (const metadata::BindingDef& binding : catalogue.bindings_from(vhost, name)) {
+    const auto* queue =
+        binding.to_queue ? catalogue.find_queue(vhost, binding.destination) : nullptr;
+    if (queue != nullptr && queue->type == metadata::QueueType::stream)
+      commands.emplace_back(metadata::DeleteQueue{vhost, queue->name, queue->uid});
+  }
+  commands.emplace_back(metadata::DeleteExchange{vhost, name, false});
+  return commands;
+}
 
 void create_super_stream(Broker& broker, std::vector<metadata::Command> commands,
                          const Actor& actor, std::function<void(Result<void>)> done) {

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/plumbing/json_reader.h"
-#include "node/broker/policies/queue_arguments.h"
 #include "node/broker/super_stream.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
@@ -144,65 +143,20 @@ FieldTable partition_arguments(const AdminCall& call) {
 }
 
 void add_super_stream(AdminCall& call) {
-  const auto& catalogue = call.broker().catalogue();
   const auto keys = partition_keys(call);
   if (!keys) return call.sink->fail(keys.error());
-  metadata::ExchangeDef exchange;
-  exchange.vhost = call.vhost();
-  exchange.name = call.text("name");
-  exchange.type = "direct";
-  exchange.arguments.set("x-super-stream", FieldValue(true));
-  if (exchange.name.empty() || exchange.name.starts_with("amq."))
-    return call.sink->fail(Errc::invalid_argument,
-                           fmt::format("'{}' is no name for a super stream", exchange.name));
-  if (catalogue.find_exchange(exchange.vhost, exchange.name) != nullptr)
-    return call.sink->fail(Errc::already_exists,
-                           fmt::format("There is already an exchange '{}' in vhost '{}'",
-                                       exchange.name, exchange.vhost));
-  std::vector<metadata::Command> commands{metadata::DeclareExchange{exchange}};
-  for (std::size_t i = 0; i < keys->size(); ++i) {
-    QueueDef stream;
-    stream.vhost = exchange.vhost;
-    stream.name = fmt::format("{}-{}", exchange.name, (*keys)[i]);
-    stream.type = QueueType::stream;
-    stream.arguments = partition_arguments(call);
-    auto valid = broker::validate_queue_arguments(stream);
-    if (valid && catalogue.find_queue(stream.vhost, stream.name) != nullptr)
-      valid = make_error(
-          Errc::already_exists,
-          fmt::format("There is already a queue '{}' in vhost '{}'", stream.name, stream.vhost));
-    if (!valid) return call.sink->fail(valid.error());
-    metadata::BindingDef binding;
-    binding.vhost = stream.vhost;
-    binding.source = exchange.name;
-    binding.destination = stream.name;
-    binding.routing_key = (*keys)[i];
-    binding.arguments.set("x-stream-partition-order", FieldValue(static_cast<std::int64_t>(i)));
-    stream.level = call.broker().catalogue().cluster().level;
-    commands.emplace_back(metadata::DeclareQueue{std::move(stream)});
-    commands.emplace_back(metadata::Bind{std::move(binding)});
-  }
-  broker::create_super_stream(call.broker(), std::move(commands), call.sink->caller().for_events(),
+  auto commands = broker::super_stream_declarations(
+      call.broker().catalogue(), call.vhost(), call.text("name"), *keys, partition_arguments(call));
+  if (!commands) return call.sink->fail(commands.error());
+  broker::create_super_stream(call.broker(), std::move(*commands), call.sink->caller().for_events(),
                               answer(call));
 }
 
 void delete_super_stream(AdminCall& call) {
-  const auto& catalogue = call.broker().catalogue();
-  const std::string vhost = call.vhost(), name = call.text("name");
-  const auto* exchange = catalogue.find_exchange(vhost, name);
-  if (exchange == nullptr || exchange->arguments.find("x-super-stream") == nullptr)
-    return call.sink->fail(Errc::not_found,
-                           fmt::format("no super stream '{}' in vhost '{}'", name, vhost));
-  std::vector<metadata::Command> commands;
-  for (const auto& [key, binding] : catalogue.find_vhost(vhost)->bindings) {
-    const auto* queue = binding.source == name && binding.to_queue
-                            ? catalogue.find_queue(vhost, binding.destination)
-                            : nullptr;
-    if (queue != nullptr && queue->type == QueueType::stream)
-      commands.emplace_back(metadata::DeleteQueue{vhost, queue->name, queue->uid});
-  }
-  commands.emplace_back(metadata::DeleteExchange{vhost, name, false});
-  call.broker().apply_all(std::move(commands), answer(call), call.sink->caller().for_events());
+  auto commands =
+      broker::super_stream_deletions(call.broker().catalogue(), call.vhost(), call.text("name"));
+  if (!commands) return call.sink->fail(commands.error());
+  call.broker().apply_all(std::move(*commands), answer(call), call.sink->caller().for_events());
 }
 
 }  // namespace
