@@ -13,7 +13,7 @@ namespace warren::broker {
 namespace {
 
 // A piece has at most this much, or one larger message.
-constexpr std::size_t kPieceBytesMax = 512 << 10;
+constexpr Bound<std::size_t> kPieceBytesMax{"bytes of a commit's piece", 512 << 10, 4 << 10};
 // The same for unsorted messages of several priorities.
 constexpr std::size_t kMixedPieceBytesMax = 128 << 10;
 constexpr Bound<std::size_t> kPieceCopiesMax{"copies of a commit's piece", 4'096, 2};

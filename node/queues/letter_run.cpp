@@ -38,7 +38,7 @@ bool lacks_body(const Departure& way) {
 
 bool LetterRun::has_room_for(const Departure& way, const TransferTicket* ticket) const {
   static constexpr Bound<std::size_t> kMostLetters{"letters of a run", 512, 1};
-  constexpr std::size_t kMostBytes = 128 << 10;
+  static constexpr Bound<std::size_t> kMostBytes{"bytes of a run of letters", 128 << 10, 8 << 10};
   if (is_copying() || lacks_body(way)) return false;
   return letters_.size() < kMostLetters &&
          tenure() == (ticket == nullptr ? 0 : ticket->original.id.tenure) &&

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/bound.h"
+
 namespace warren::broker {
 namespace {
 
@@ -21,6 +24,7 @@ TransferNumbers::TransferNumbers(metadata::QueueUid queue, Ledger& ledger, Milli
 
 TransferId TransferNumbers::decide() {
   ++last_.number;
+  WARREN_ASSERT(!is_open(last_));  // A target would drop the second message with a number.
   open_[last_.tenure].insert(last_.number, last_.number + 1);
   return last_;
 }
@@ -60,7 +64,8 @@ void TransferNumbers::end_turn() {
 /// The gaps between the open numbers let a target join its ranges. The latest ones matter most,
 /// because an old transfer may wait for a long time.
 Transfer TransferNumbers::describe(std::uint64_t tenure) const {
-  constexpr std::size_t kGapsMax = 4;
+  static constexpr Bound<std::size_t> kGapsMax{"reported gaps of transfers", 4, 1};
+  WARREN_ASSERT(open_.contains(tenure));  // Only an open transfer is sent.
   Transfer transfer{queue_, tenure, open_.begin()->first};
   const IntervalSet& open = open_.at(tenure);
   if (open.front().first > 1) transfer.finished.push_back({1, open.front().first});
