@@ -41,7 +41,8 @@ void AccountWatch::after_turn(const whole_nodes::Machine& machine) {
   if (is_audit_due) node.audit_at = now + kSecond / 4;
   for (QueueId queue = 0; queue < history_.queues.size(); ++queue) {
     View& view = node.views[queue];
-    const auto* def = broker.catalogue().find_queue("/", history_.queues[queue].name);
+    const auto* def =
+        broker.catalogue().find_queue(history_.queues[queue].vhost, history_.queues[queue].name);
     const metadata::QueueUid uid = def == nullptr ? 0 : def->uid;
     if (view.uid != 0 && view.uid != uid && ended_.insert(view.uid).second)
       history_.endings.push_back({queue, now});

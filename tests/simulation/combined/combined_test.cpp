@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <numeric>
+#include <set>
 #include <sstream>
 
 #include "tests/simulation/combined/operated_draw.h"
@@ -65,6 +66,13 @@ std::vector<std::uint64_t> seeds_behind(std::uint64_t done, std::uint64_t last) 
   return seeds;
 }
 
+std::set<std::string_view> probes_of_switches() {
+  std::set<std::string_view> probes;
+  for (const Switch& row : all_switches())
+    if (row.probe != nullptr) probes.insert(row.probe);
+  return probes;
+}
+
 void check_seeds(const std::vector<std::uint64_t>& seeds,
                  const DrawOfSeed& draw = draw_ordinary_seed) {
   std::map<std::string, std::size_t> totals;
@@ -104,12 +112,12 @@ void check_seeds(const std::vector<std::uint64_t>& seeds,
 TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
   const std::vector<std::uint64_t> seeds = test_seeds(kSeedsOfShortRun);
   check_seeds(seeds);
-  if (seeds.size() > kSeedsOfShortRun) report_probes("node/");
+  if (seeds.size() > kSeedsOfShortRun) report_probes("node/", probes_of_switches());
 }
 
 TEST(CombinedSimulation, TheFurtherSeedsOfTheFullRunKeepTheGuarantees) {
   check_seeds(seeds_behind(kSeedsOfShortRun, kSeedsOfFullRun));
-  report_probes("node/");
+  report_probes("node/", probes_of_switches());
 }
 
 TEST(CombinedSimulation, EachSeedWithAnOperatorKeepsTheLaw) {
@@ -118,6 +126,25 @@ TEST(CombinedSimulation, EachSeedWithAnOperatorKeepsTheLaw) {
 
 TEST(CombinedSimulation, TheFurtherSeedsWithAnOperatorDrawTheRemainingSwitches) {
   check_seeds(seeds_behind(kOperatedSeeds, seeds_for_all(chosen_switches())), draw_operated_seed);
+}
+
+TEST(CombinedSimulation, TheFurtherSeedsOfEachSwitchReachItsProbe) {
+  constexpr std::uint64_t kMostSeeds = 30;
+  for (const Switch& row : chosen_switches()) {
+    if (row.probe == nullptr) continue;
+    SCOPED_TRACE("WARREN_DRAW=" + row.name());
+    ASSERT_TRUE(probe_hits("node/").contains(row.probe)) << row.probe;
+    const auto hits = [&row] { return probe_hits("node/").at(row.probe); };
+    const auto draw = [&row](Prng& prng, std::uint64_t seed) {
+      return draw_operated_plan(prng, seed, {row});
+    };
+    const std::uint64_t before = hits();
+    for (std::uint64_t seed = 1; seed <= kMostSeeds && hits() == before; ++seed) {
+      fmt::print("seed {} of {}\n", seed, row.name());
+      check_seeds({seed}, draw);
+    }
+    EXPECT_GT(hits(), before) << "no run has reached the probe '" << row.probe << "'";
+  }
 }
 
 TEST(CombinedSimulation, AQueueThatIsTakenOutOfServiceFailsTheRun) {

@@ -33,7 +33,8 @@ void record_copies(Site& site, History& history) {
   for (const Machine* machine : site.machines()) {
     if (machine->app() == nullptr) continue;
     for (Queue& queue : history.queues)
-      if (const auto* def = machine->app()->broker().catalogue().find_queue("/", queue.name))
+      if (const auto* def =
+              machine->app()->broker().catalogue().find_queue(queue.vhost, queue.name))
         record_copies_of(*machine, *def, queue);
   }
 }

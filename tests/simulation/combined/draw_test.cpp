@@ -123,7 +123,8 @@ TEST_F(DrawTest, EachKeyOfAnOperatorPolicyIsDrawnInAValidOne) {
 
 TEST_F(DrawTest, EachPolicyKeyIsDrawnInAValidPolicy) {
   constexpr const char* kOfExchanges = "Exchanges get their settings only as arguments.";
-  constexpr const char* kOfFederation = "The simulated nodes run no federation links.";
+  constexpr const char* kOfFederation =
+      "The simulated nodes run a link for each upstream, without a policy.";
   RowNames rows, drawn;
   for (const metadata::PolicyKey* key : broker::policy_keys()) rows.emplace(key->name);
   for_each_plan([&drawn](const Plan& plan) { add_policy_keys(plan, false, drawn); });
@@ -241,7 +242,8 @@ TEST_F(DrawTest, TheClientsSendEachCommandOfStomp) {
 TEST_F(DrawTest, TheClientsSendEachCommandOfTheStreamProtocol) {
   constexpr const char* kOfServer = "Only a server sends it.";
   constexpr const char* kNoMessages = "It does not act on messages.";
-  constexpr const char* kOfSuperStreams = "No seed has a super stream.";
+  constexpr const char* kOfSuperStreams =
+      "The operator adds and deletes super streams, and their clients use AMQP 0-9-1.";
   const RowReasons reasons{
       {"publish_confirm", kOfServer},
       {"publish_error", kOfServer},
@@ -267,11 +269,6 @@ TEST_F(DrawTest, TheClientsSendEachCommandOfTheStreamProtocol) {
   });
 }
 
-bool has_queue_with(const Plan& plan, const std::function<bool(const QueuePlan&)>& test) {
-  return std::ranges::any_of(
-      plan.flows, [&test](const Flow& flow) { return std::ranges::any_of(flow.queues, test); });
-}
-
 /// A row of the table has the method, the path, the rights and the handler, and may have more.
 std::string handler_of(const std::string& route) {
   std::istringstream columns(route);
@@ -280,47 +277,17 @@ std::string handler_of(const std::string& route) {
   return word.substr(0, word.find(','));
 }
 
-/// The rows are the handlers of the routes that change a queue or an exchange, or show messages.
-TEST_F(DrawTest, EachRouteOfTheHttpApiThatActsOnMessagesIsDrawn) {
-  constexpr const char* kOfAmqp =
-      "Its handler calls the same function of Topology as AMQP 0-9-1 does.";
-  constexpr const char* kOfCopies =
-      "It runs in node/control. Only policies and the balancer move copies here.";
-  RowNames rows, drawn;
+/// The handlers of the routes that change something or show messages.
+RowNames read_http_handlers() {
+  RowNames handlers;
   for (const std::string& route :
        texts_between(read_source("node/http/handlers/routes.cpp"), "{\"", '}')) {
     const auto has = [&route](const char* part) { return route.find(part) != std::string::npos; };
-    if ((has("\"/queues/") || has("\"/exchanges/")) &&
-        (!route.starts_with("GET") || has("messages") || has("groups")))
-      rows.insert(handler_of(route));
+    if (!route.starts_with("GET") ||
+        ((has("\"/queues/") || has("\"/exchanges/")) && (has("messages") || has("groups"))))
+      handlers.insert(handler_of(route));
   }
-  for_each_plan([&drawn](const Plan& plan) {
-    const auto add_if = [&drawn](bool is_drawn, const RowNames& handlers) {
-      if (is_drawn) drawn.insert(handlers.begin(), handlers.end());
-    };
-    for (const Flow& flow : plan.flows) {
-      add_if(flow.publishers.front().access == Access::http, {"publish"});
-      add_if(flow.has_delay_operator,
-             {"list_delayed_messages", "cancel_delayed_messages", "release_delayed_messages"});
-    }
-    add_if(has_worker_with(plan, Access::http), {"get_messages"});
-    add_if(has_queue_with(plan, &QueuePlan::has_owner_with_http), {"purge_queue", "delete_queue"});
-    add_if(has_queue_with(plan, &QueuePlan::is_paused), {"pause_queue", "resume_queue"});
-    add_if(has_queue_with(plan, &QueuePlan::loses_messages_to_operator),
-           {"remove_messages", "move_messages", "send_back_messages"});
-    add_if(plan.has_observer, {"browse_messages", "list_message_groups"});
-    add_if(plan.alteration_seed != 0, {"alter_queue"});
-  });
-  expect_drawn_or_excused(rows, drawn,
-                          {{"put_queue", kOfAmqp},
-                           {"put_exchange", kOfAmqp},
-                           {"delete_exchange", kOfAmqp},
-                           {"queue_actions", "It does not act on messages."},
-                           {"add_copy", kOfCopies},
-                           {"delete_copy", kOfCopies},
-                           {"grow_replicas", kOfCopies},
-                           {"shrink_replicas", kOfCopies},
-                           {"move_leader", kOfCopies}});
+  return handlers;
 }
 
 void add_drawn_methods(const Plan& plan, RowNames& drawn) {
@@ -331,36 +298,56 @@ void add_drawn_methods(const Plan& plan, RowNames& drawn) {
     return std::ranges::count(plan.faults, kind) != 0;
   };
   add_if(has_fault(Fault::Kind::stop), {"stop", "shutdown", "stop_app", "start_app"});
-  add_if(has_fault(Fault::Kind::drain), {"drain", "revive"});
+  add_if(has_fault(Fault::Kind::drain), {"drain", "revive", "drain_node", "revive_node"});
   add_if(has_fault(Fault::Kind::alarm), {"set_resource_alarm"});
-  add_if(plan.brake >= Fault::Brake::stored_bytes, {"set_vhost_limits", "clear_vhost_limits"});
-  add_if(plan.empties_a_node, {"empty_node"});
+  add_if(plan.brake >= Fault::Brake::stored_bytes,
+         {"set_vhost_limits", "clear_vhost_limits", "put_vhost_limit", "delete_vhost_limit"});
+  add_if(plan.empties_a_node, {"empty_node", "begin_emptying"});
   add_if(plan.alteration_seed != 0, {"alter_queue"});
+  add_if(has_worker_with(plan, Access::http), {"get_messages"});
+  add_if(plan.has_observer, {"browse_messages", "list_message_groups"});
   for (const Flow& flow : plan.flows) {
-    add_if(flow.has_delay_operator,
-           {"cancel_delayed_messages", "release_delayed_messages", "delayed_batch"});
+    add_if(flow.publishers.front().access == Access::http, {"publish"});
+    add_if(!flow.exchange.empty(), {"put_exchange", "put_queue", "post_binding"});
+    add_if(flow.discards == Discard::vhost, {"delete_vhost", "add_vhost", "put_vhost"});
+    add_if(flow.discards == Discard::super_stream,
+           {"delete_super_stream", "add_super_stream", "put_super_stream"});
+    add_if(flow.discards == Discard::mqtt_session, {"delete_mqtt_session", "load_mqtt_state"});
+    add_if(flow.discards == Discard::retained_messages, {"clear_retained_messages"});
+    add_if(flow.discards == Discard::stored_offset, {"reset_offset"});
+    add_if(flow.has_delay_operator, {"cancel_delayed_messages", "release_delayed_messages",
+                                     "delayed_batch", "list_delayed_messages"});
     const auto has_chore = [&flow](Chore chore) {
       return std::ranges::count(flow.chores, chore) != 0;
     };
     add_if(has_chore(Chore::change_level), {"set_compat_level"});
     add_if(has_chore(Chore::trace), {"trace_on", "trace_off"});
     add_if(has_chore(Chore::change_retention), {"set_stream_retention_policy"});
-    add_if(has_chore(Chore::delete_shovel), {"delete_shovel", "clear_parameter"});
+    add_if(has_chore(Chore::delete_shovel),
+           {"delete_shovel", "clear_parameter", "delete_parameter"});
     add_if(has_chore(Chore::restart_shovel), {"restart_shovel"});
+    add_if(has_chore(Chore::restart_link), {"restart_federation_link"});
     add_if(has_chore(Chore::activate), {"activate_queue"});
     for (const QueuePlan& queue : flow.queues) {
-      add_if(queue.returns != QueuePlan::Return::declared, {"import_definitions"});
+      add_if(queue.returns != QueuePlan::Return::declared,
+             {"import_definitions", "post_definitions"});
       add_if(std::ranges::count(queue.requests, Request::Kind::purge) != 0, {"purge_queue"});
       add_if(std::ranges::count(queue.requests, Request::Kind::delete_queue) != 0,
              {"delete_queue"});
+      add_if(std::ranges::count(queue.requests, Request::Kind::unbind) != 0, {"delete_binding"});
+      add_if(std::ranges::any_of(queue.workers, &WorkerPlan::deletes_letter_exchange),
+             {"delete_exchange"});
       add_if(queue.is_paused, {"pause_queue", "resume_queue"});
       add_if(queue.failure != QueuePlan::Failure::never, {"fail_queue", "retry_queue"});
       add_if(queue.loses_messages_to_operator,
-             {"move_messages", "send_back_dead_letters", "send_back_batch"});
+             {"move_messages", "send_back_dead_letters", "send_back_batch", "send_back_messages",
+              "remove_messages"});
       add_if(!queue.policy_limits.empty(),
-             queue.has_operator_policy ? RowNames{"set_operator_policy", "clear_operator_policy"}
-                                       : RowNames{"set_policy", "clear_policy"});
-      add_if(plan.queues[queue.id].shovelled_to.has_value(), {"set_parameter"});
+             queue.has_operator_policy
+                 ? RowNames{"set_operator_policy", "clear_operator_policy", "put_operator_policy",
+                            "delete_operator_policy"}
+                 : RowNames{"set_policy", "clear_policy", "put_policy", "delete_policy"});
+      add_if(plan.queues[queue.id].shovelled_to.has_value(), {"set_parameter", "put_parameter"});
     }
   }
 }
@@ -370,7 +357,7 @@ RowReasons reasons_of_undrawn_methods() {
       {"It does not act on messages.",
        "add_user put_user delete_user change_password clear_password set_user_tags "
        "set_user_limits clear_user_limits set_permissions set_permissions_globally "
-       "clear_permissions set_topic_permissions clear_topic_permissions add_vhost "
+       "clear_permissions set_topic_permissions clear_topic_permissions "
        "update_vhost_metadata set_vhost_tags enable_vhost_deletion_protection "
        "disable_vhost_deletion_protection enable_auth_attempt_source_tracking "
        "disable_auth_attempt_source_tracking clear_auth_backend_cache "
@@ -378,14 +365,20 @@ RowReasons reasons_of_undrawn_methods() {
        "reset_samples set_global_parameter clear_global_parameter set_cluster_name "
        "backup_started backup_finished backup_failed restore_started restore_finished "
        "restore_failed remove_classic_queue_mirroring_from_policies node_changed "
-       "suspend_listeners resume_listeners enable_feature_flag"},
+       "suspend_listeners resume_listeners enable_feature_flag "
+       "log_in log_out reset_auth_attempts put_cluster_name queue_actions protect_vhost "
+       "unprotect_vhost delete_users copy_permissions put_user_limit delete_user_limit "
+       "put_permission delete_permission put_topic_permission delete_topic_permission "
+       "preview_policy preview_operator_policy put_global_parameter delete_global_parameter"},
       {"Its effect on messages is that of a fault or an alarm, which the seeds draw.",
        "close_connection close_all_connections close_all_user_connections restart_vhost "
-       "set_vm_memory_high_watermark set_disk_free_limit"},
+       "set_vm_memory_high_watermark set_disk_free_limit "
+       "delete_connection delete_user_connections start_vhost"},
       {"It only moves copies or leaders, which policies and the balancer do here.",
        "add_member delete_member add_replica delete_replica grow grow_to_count shrink rebalance "
        "transfer_leadership post_upgrade restart_stream pause_balancing resume_balancing "
-       "set_balancing_rate force_checkpoint"},
+       "set_balancing_rate force_checkpoint put_balancing_rate cancel_emptying rebalance_queues "
+       "add_copy delete_copy grow_replicas shrink_replicas move_leader"},
       {"The worlds of members, whole nodes and queues change the membership and repair copies.",
        "join_cluster member_join member_leave reset force_reset change_cluster_node_type "
        "update_cluster_nodes rename_cluster_node forget_cluster_node force_boot go_on_alone "
@@ -393,12 +386,7 @@ RowReasons reasons_of_undrawn_methods() {
        "set_copy_aside"},
       {"It needs two clusters, as in the worlds of the standby and the migration.",
        "migrate standby_credential standby_follow standby_promote standby_switchover "
-       "standby_detach restart_federation_link"},
-      {"All clients of a run share one virtual host, whose deletion would explain any loss.",
-       "delete_vhost"},
-      {"It needs clients of MQTT or of the stream protocol, which an operated run lacks.",
-       "add_super_stream delete_super_stream reset_offset delete_mqtt_session "
-       "clear_retained_messages load_mqtt_state"}};
+       "standby_detach"}};
   RowReasons reasons;
   for (const auto& [reason, methods] : groups) {
     std::istringstream names(methods);
@@ -407,8 +395,8 @@ RowReasons reasons_of_undrawn_methods() {
   return reasons;
 }
 
-TEST_F(DrawTest, TheOperatedSeedsOfTheFullRunDrawEachSwitchThatIsOn) {
-  const std::vector<Switch> switches = default_switches();
+TEST_F(DrawTest, TheOperatedSeedsOfTheFullRunDrawEachSwitch) {
+  const std::vector<Switch> switches = all_switches();
   RowNames rows, drawn;
   for (const Switch& row : switches) rows.insert(row.name());
   Prng prng(1);
@@ -419,14 +407,23 @@ TEST_F(DrawTest, TheOperatedSeedsOfTheFullRunDrawEachSwitchThatIsOn) {
   expect_drawn_or_excused(rows, drawn);
 }
 
-TEST_F(DrawTest, EachControlMethodThatChangesSomethingIsDrawn) {
+TEST_F(DrawTest, EachWayBetweenQueuesHasASwitch) {
   RowNames rows, drawn;
+  for (const broker::WayRow& row : broker::kTransferWays) rows.emplace(row.name);
+  for (const Switch& row : all_switches())
+    if (const auto way = row.transfer_way()) drawn.emplace(broker::row_of(*way).name);
+  expect_drawn_or_excused(rows, drawn);
+}
+
+/// A handler that has the name of a control method shares its row.
+TEST_F(DrawTest, EachControlMethodAndHttpRouteThatChangesSomethingIsDrawn) {
+  RowNames rows = read_http_handlers(), drawn;
   for (const auto& [name, method] : server::admin_methods())
     if (method.effect != server::Effect::reads) rows.insert(name);
   for_each_plan([&drawn](const Plan& plan) { add_drawn_methods(plan, drawn); });
   Prng prng(1);
-  for (std::uint64_t seed = 1; seed <= seeds_for_all(default_switches()); ++seed)
-    add_drawn_methods(draw_operated_plan(prng, seed, default_switches()), drawn);
+  for (std::uint64_t seed = 1; seed <= seeds_for_all(all_switches()); ++seed)
+    add_drawn_methods(draw_operated_plan(prng, seed, all_switches()), drawn);
   expect_drawn_or_excused(rows, drawn, reasons_of_undrawn_methods());
 }
 

@@ -34,6 +34,57 @@ TEST_F(LawTest, ADeletionExplainsOnlyTheMessagesThatTheBrokerHasCounted) {
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(LawTest, AWholesaleDeletionCountsNothingButLeavesNothing) {
+  publish(5);
+  delete_queue(0, 10).is_wholesale = true;
+  EXPECT_EQ(broken(), "");
+  publish(15);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  deliver(1, 16);
+  deliver(0, 20);
+  EXPECT_EQ(broken(), "removed-stays-removed");
+}
+
+TEST_F(LawTest, AStoredValueChangesOnlyByAWriteOrAClearing) {
+  using enum ValueAccess::Kind;
+  const auto access = [this](ValueAccess::Kind kind, std::optional<std::uint64_t> value, int at) {
+    history.value_accesses.push_back({kind, "offset", value, 0, {at * kSecond, at * kSecond}});
+  };
+  access(read, std::nullopt, 1);
+  access(write, 7, 2);
+  access(read, 7, 5);
+  EXPECT_EQ(broken(), "");
+  access(read, std::nullopt, 10);
+  EXPECT_EQ(broken(), "last-value-is-kept");
+  access(write, std::nullopt, 8);
+  EXPECT_EQ(broken(), "");
+  access(read, 7, 12);
+  EXPECT_EQ(broken(), "last-value-is-kept");
+}
+
+TEST_F(LawTest, AFederatedMessageArrivesAgainOnlyIfItsLinkWasInterrupted) {
+  queue().is_federated = true;
+  history.link_starts = {kSecond};
+  publish(5);
+  deliver(0, 6);
+  deliver(0, 10);
+  EXPECT_EQ(broken(), "transfer-is-stored-once");
+  history.link_starts.push_back(8 * kSecond);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(LawTest, EachPublishThatALimitShedsBecomesADeadLetter) {
+  queue().sheds_refused = true;
+  queue().dead_letter_queue = 1;
+  history.accounts[0].dead_lettered = 1;
+  Message& message = publish(5);
+  message.publishes.insert(message.publishes.begin(), Publish{0, kSecond, kNever, kSecond});
+  deliver(0, 6);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  deliver(0, 7).queue = 1;
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(LawTest, AFaultExcusesAWrongCountUnlessTheQueueHadToBeEmpty) {
   publish(5);
   Request& deletion = delete_queue(0, 10);

@@ -24,7 +24,9 @@ class OperatedFlowDraw {
     add_queue().keys = {0, 1, 2, 3, 4, 5};
     if (way == Way::publish || way == Way::delay) return;
     add_queue();
-    if (way != Way::rejection) source().workers.clear();
+    if (way == Way::federation) add_federation();
+    if (way == Way::overflow) add_overflow();
+    if (way == Way::expiry || way == Way::shovel || way == Way::move) source().workers.clear();
     if (way == Way::shovel) queue(source()).shovelled_to = target().id;
     if (way == Way::move) add_move();
     if (way == Way::rejection || way == Way::expiry) add_dead_letters();
@@ -52,7 +54,8 @@ class OperatedFlowDraw {
       case Act::refuse: return make_refusing();
       case Act::second_target: return add_second_target();
       case Act::send_back: delay_workers(target()).loses_messages_to_operator = true; return;
-      case Act::stream_source: return make_stream(source(), Fault::Kind::stop);
+      case Act::stream_source:
+        return make_stream(source(), pick(prng_, {Fault::Kind::stop, Fault::Kind::crash}));
       case Act::stream_target: return make_stream(target(), Fault::Kind::crash);
       case Act::waiting_bind: return add_waiting_binds();
       case Act::import_target: return add_imports_with_binary_bindings();
@@ -62,6 +65,14 @@ class OperatedFlowDraw {
       case Act::large_letter: return add_large_letter();
       case Act::two_priorities: return add_bulk_commits();
       case Act::auto_delete_source: return make_jobs_auto_delete();
+      case Act::waiting_quota: return add_waiting_quota();
+      case Act::full_sibling: return make_sibling_full();
+      case Act::restart_link: return flow().chores.push_back(Chore::restart_link);
+      case Act::delete_vhost: return move_to_own_vhost();
+      case Act::delete_super_stream: return make_super_stream();
+      case Act::delete_mqtt_session: return make_mqtt_session(Discard::mqtt_session);
+      case Act::clear_retained: return make_mqtt_session(Discard::retained_messages);
+      case Act::reset_offset: return add_offset_resets();
     }
   }
 
@@ -102,6 +113,22 @@ class OperatedFlowDraw {
     target().letter_keys = {0, 1, 2, 3, 4, 5};
     if (way_ == Way::expiry) queue(source()).limit = Queue::Limit::time_to_live;
     for (WorkerPlan& worker : source().workers) worker.jobs_per_failure = 2;
+  }
+
+  /// Both queues are bound to the federated exchange.
+  void add_federation() {
+    flow().entry = Flow::Entry::federation_link;
+    target().keys = source().keys;
+    queue(source()).is_federated = queue(target()).is_federated = true;
+  }
+
+  /// Only a classic queue knows `reject-publish-dlx`.
+  void add_overflow() {
+    add_dead_letters();
+    Queue& full = queue(delay_workers(source()));
+    full.type = Queue::Type::classic;
+    full.limit = Queue::Limit::refusal;
+    full.sheds_refused = true;
   }
 
   void add_move() {
@@ -260,6 +287,63 @@ class OperatedFlowDraw {
     source().workers = {
         {.job_time = kSecond / 4, .closes_at_once = true, .uses_transactions = true}};
     target_of_results().failure = QueuePlan::Failure::retried;
+  }
+
+  /// A limit of stored bytes holds the queue instead, and a node keeps no input for a held queue.
+  void add_waiting_quota() {
+    PublisherPlan& publisher = flow().publishers.front();
+    publisher.wants_confirms = false;
+    publisher.closes_at_once = true;
+    plan_.brake = Fault::Brake::publish_rate;
+    add_fault(Fault::Kind::alarm);
+  }
+
+  /// The backlog must pass through that queue in the finish, so it is kept small.
+  void make_sibling_full() {
+    queue(delay_workers(source())).limit = Queue::Limit::refusal;
+    flow().publishers.front().burst = 0;
+    flow().publishers.front().longest_gap = 2 * kSecond;
+  }
+
+  /// The owners declare their queues again. A slow worker leaves messages for the deletions.
+  void add_wholesale_deletions(Discard discard) {
+    flow().discards = discard;
+    for (QueuePlan& settings : flow().queues) add_request(settings, Request::Kind::declare);
+    prng_.chance(1, 2) ? void(delay_workers(target()))
+                       : void(target().workers.front().job_time = kSecond);
+  }
+
+  void move_to_own_vhost() {
+    add_wholesale_deletions(Discard::vhost);
+    for (const QueuePlan& settings : flow().queues) queue(settings).vhost = flow().vhost();
+  }
+
+  /// The partition of each key has the name that `add_super_stream` gives it.
+  void make_super_stream() {
+    flow().publishers.front().keys = {0, 1};
+    add_queue();
+    for (const int key : flow().publishers.front().keys) {
+      QueuePlan& partition = flow().queues.at(static_cast<std::size_t>(key));
+      partition.keys = {key};
+      queue(partition) = {flow().name + "-" + flow().routing_key(key), Queue::Type::stream};
+    }
+    add_wholesale_deletions(Discard::super_stream);
+  }
+
+  /// A device has one packet id for each key, so it sends no bursts.
+  void make_mqtt_session(Discard discard) {
+    flow().discards = discard;
+    flow().exchange = "amq.topic";
+    flow().exchange_type = "topic";
+    flow().publishers = {{.keys = target().keys, .uses_mqtt = true, .longest_gap = kSecond}};
+    queue(target()) = {fmt::format("mqtt-subscription-{}qos1", queue(target()).name),
+                       Queue::Type::mqtt_session};
+  }
+
+  void add_offset_resets() {
+    flow().discards = Discard::stored_offset;
+    queue(target()).type = Queue::Type::stream;
+    target().workers.front().access = Access::stream_protocol;
   }
 
   Prng& prng_;

@@ -260,7 +260,8 @@ Plan draw_plan(Prng& prng) {
 }
 
 std::string describe(const Plan& plan) {
-  constexpr std::array kEntries{"", " behind a binding", " as an alternate exchange"};
+  constexpr std::array kEntries{"", " behind a binding", " as an alternate exchange",
+                                " behind a federation link"};
   constexpr std::array kBrakes{"", ", disc alarms", ", alarms of single nodes",
                                ", a limit of stored bytes", ", a publish rate"};
   std::string text = fmt::format("  {} nodes, {} spares", plan.layout.nodes, plan.layout.spares);

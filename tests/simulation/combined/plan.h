@@ -60,6 +60,17 @@ enum class Chore : std::uint8_t {
   delete_shovel,  ///< The operator then defines it again.
   restart_shovel,
   activate,  ///< The source is activated whenever it is inert.
+  restart_link,
+};
+
+/// The thing of a flow that the operator discards again and again, and then lets come back.
+enum class Discard : std::uint8_t {
+  nothing,
+  vhost,
+  super_stream,
+  mqtt_session,
+  retained_messages,
+  stored_offset,
 };
 
 struct QueuePlan {
@@ -116,7 +127,12 @@ struct PublisherPlan {
 /// An exchange with its publishers and queues.
 struct Flow {
   /// The way from the exchange that the publishers use to the one that has the bindings.
-  enum class Entry : std::uint8_t { same_exchange, exchange_binding, alternate_exchange };
+  enum class Entry : std::uint8_t {
+    same_exchange,
+    exchange_binding,
+    alternate_exchange,
+    federation_link
+  };
 
   std::string name;
   std::string exchange, exchange_type;  ///< empty for the default exchange
@@ -136,6 +152,7 @@ struct Flow {
   std::vector<Chore> chores{};
   bool has_bulk_commits{false};    ///< Some of its commits have kBulkResults results.
   bool has_binary_headers{false};  ///< The header `key` is not valid UTF-8.
+  Discard discards{Discard::nothing};
 
   bool chooses_one_queue() const {
     return exchange_type.ends_with("-hash") || exchange_type.ends_with("-random");
@@ -147,6 +164,8 @@ struct Flow {
     return entry == Entry::same_exchange ? exchange : name + "-entry";
   }
   std::string routing_key(int key) const { return fmt::format("{}.k{}", name, key); }
+  std::string mqtt_topic(int key) const { return fmt::format("{}/k{}", name, key); }
+  std::string vhost() const { return discards == Discard::vhost ? name : "/"; }
   std::string key_header(int key) const {
     return routing_key(key) + (has_binary_headers ? "\x9f\xff" : "");
   }

@@ -36,6 +36,7 @@ boost::json::object modelled_arguments(const Plan& plan, QueueId id, int version
   if (type == Queue::Type::quorum && plan.level >= metadata::CompatLevel::v4_2)
     arguments["x-delivery-limit"] = 10'000;
   if (!lifts_limit(version)) add_limit_arguments(arguments, queue.limit);
+  if (queue.sheds_refused) arguments["x-overflow"] = "reject-publish-dlx";
   if (const std::string& exchange = plan.flow_of(id).letter_exchange; !exchange.empty()) {
     if (queue.dead_letter_queue) arguments["x-dead-letter-exchange"] = exchange;
   } else if (queue.dead_letter_queue) {

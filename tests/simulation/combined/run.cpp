@@ -63,6 +63,7 @@ class Run {
     add_tools();
     await_clients(clients_);
     add_shovels();
+    add_links();
     run_traffic();
     return finish();
   }
@@ -76,8 +77,11 @@ class Run {
     for (int slot = 0; slot < layout.nodes + layout.spares; ++slot)
       site_.machine(slot).processor.set_full_turn(plan_.full_turn);
     if (plan_.is_operated) site_.inspector = &accounts_;
-    if (std::ranges::any_of(plan_.queues, [](const Queue& each) { return !!each.shovelled_to; }))
-      site_.make_service = make_shovel_service;
+    if (std::ranges::any_of(
+            plan_.queues, [](const Queue& each) { return each.shovelled_to || each.is_federated; }))
+      site_.make_service = [&history = scene_.history](whole_nodes::App& app) {
+        return make_bridge_service(app, history);
+      };
     if (plan_.has_little_memory) site_.memory_bytes = 64 << 20;
     // The broker copies the body of a dead letter in one piece.
     for (const Flow& flow : plan_.flows)
@@ -97,6 +101,10 @@ class Run {
       admin_.apply("liveness", site_.machine(0), metadata::DeleteQueue{"/", std::string(queue)});
     add_idle_queues();
     whole_nodes::add_guest_user(site_);
+    for (const Flow& flow : plan_.flows)
+      if (flow.discards == Discard::vhost)
+        for (const metadata::Command& command : vhost_commands(flow.vhost()))
+          admin_.apply("liveness", site_.machine(0), command);
     metadata::PutCluster level;
     level.def.choose_level(plan_.level);
     admin_.apply("liveness", site_.machine(0), level);
@@ -154,6 +162,7 @@ class Run {
     for (const Flow& flow : plan_.flows) {
       if (flow.has_delay_operator) api_users_.push_back(make_delay_operator(scene_, flow));
       if (!flow.chores.empty()) api_users_.push_back(make_administrator(scene_, flow));
+      if (auto user = make_discarder(flow)) api_users_.push_back(std::move(user));
       if (flow.is_backed_up) api_users_.push_back(make_flow_backup(scene_, flow));
       for (const QueuePlan& queue : flow.queues) {
         if (queue.failure != QueuePlan::Failure::never)
@@ -163,6 +172,38 @@ class Run {
         if (queue.is_paused) api_users_.push_back(make_pauser(scene_, queue.id));
         if (queue.loses_messages_to_operator) api_users_.push_back(make_mover(scene_, queue.id));
       }
+    }
+  }
+
+  std::unique_ptr<ApiUser> make_discarder(const Flow& flow) {
+    switch (flow.discards) {
+      case Discard::vhost:
+      case Discard::super_stream: return make_flow_remover(scene_, flow);
+      case Discard::mqtt_session:
+      case Discard::retained_messages: return make_mqtt_operator(scene_, flow);
+      case Discard::stored_offset:
+        return make_offset_resetter(scene_, plan_.queues[flow.queues.front().id]);
+      case Discard::nothing: break;
+    }
+    return nullptr;
+  }
+
+  /// An upstream keeps messages only when the link has bound its queue.
+  void add_links() {
+    for (const Flow& flow : plan_.flows) {
+      if (flow.entry != Flow::Entry::federation_link) continue;
+      admin_.apply("liveness", site_.machine(0),
+                   upstream_command(flow, pick(world_.prng, {10, 1'000})));
+      const auto lacks_binding = [&flow](const Machine& machine) {
+        return machine.app() != nullptr && machine.app()
+                                               ->broker()
+                                               .catalogue()
+                                               .bindings_from("/", flow.entry_exchange())
+                                               .empty();
+      };
+      admin_.await("liveness", [&] {
+        return site_.machines(lacks_binding).empty() ? "" : "a link does not run";
+      });
     }
   }
 

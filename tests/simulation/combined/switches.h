@@ -2,13 +2,26 @@
 // The table of the kinds of operation that a seed can draw, and their switches.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
+
+#include "node/message/transfer_ways.h"
 
 namespace warren::simulation::combined {
 
 /// The way by which messages reach the target of a flow.
-enum class Way : std::uint8_t { publish, rejection, expiry, delay, commit, shovel, move };
+enum class Way : std::uint8_t {
+  publish,
+  rejection,
+  expiry,
+  delay,
+  commit,
+  shovel,
+  move,
+  overflow,
+  federation
+};
 
 /// The operator's work on a flow, or a trait of the flow.
 enum class Act : std::uint8_t {
@@ -43,20 +56,30 @@ enum class Act : std::uint8_t {
   large_letter,
   two_priorities,
   auto_delete_source,
+  waiting_quota,
+  full_sibling,
+  restart_link,
+  delete_vhost,
+  delete_super_stream,
+  delete_mqtt_session,
+  clear_retained,
+  reset_offset,
 };
 
 struct Switch {
   Way way;
   Act act;
-  /// The fault of the product that keeps it from being drawn by default, or null.
-  const char* is_off_for{nullptr};
+  /// The product's probe for the situation that the switch is meant to bring about, or null.
+  const char* probe{nullptr};
 
   std::string name() const;
+  /// The row of the product's table that the flow uses. A publish needs none.
+  std::optional<broker::TransferWay> transfer_way() const;
   bool can_combine() const { return act <= Act::back_up; }
 };
 
-std::vector<Switch> default_switches();
-/// The default switches, unless WARREN_DRAW has a list with commas of switches, ways or `all`.
+std::vector<Switch> all_switches();
+/// All switches, unless WARREN_DRAW has a list with commas of switches, ways or `all`.
 /// Throws a Violation for a word that matches nothing.
 std::vector<Switch> chosen_switches();
 

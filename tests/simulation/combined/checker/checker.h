@@ -18,6 +18,7 @@ struct Verdict {
 
 void check_law(const Evidence& evidence, Verdict& verdict);
 void check_accounts(const Evidence& evidence, Verdict& verdict);
+void check_discards(const Evidence& evidence, Verdict& verdict);
 void check_answers(const Evidence& evidence, Verdict& verdict);
 void check_flow_backups(const Evidence& evidence, Verdict& verdict);
 void check_stops_and_restores(const Evidence& evidence, Verdict& verdict);
@@ -72,6 +73,7 @@ inline Verdict check(const History& recorded) {
   if (history.is_operated) {
     check_accounts(evidence, verdict);
     check_answers(evidence, verdict);
+    check_discards(evidence, verdict);
     check_flow_backups(evidence, verdict);
     return verdict;
   }

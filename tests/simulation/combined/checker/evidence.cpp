@@ -247,7 +247,7 @@ std::vector<Span> Evidence::absences(QueueId queue) const {
   for (auto request = history.requests.rbegin(); request != history.requests.rend(); ++request) {
     if (request->kind != Request::Kind::delete_queue || request->queue != queue) continue;
     // Once the queue is gone, an earlier deletion must not hit a new queue of the same name.
-    next_success = std::min(next_success, request->succeeded_at);
+    if (!request->is_wholesale) next_success = std::min(next_success, request->succeeded_at);
     if (const auto effect = effect_of(*request))
       spans.push_back(
           {effect->begin, declared_again_at(queue, std::min(effect->end, next_success))});

@@ -80,6 +80,9 @@ struct Queue {
   std::optional<QueueId> letter_queue_of_even_keys{};
   std::optional<QueueId> shovelled_to{};
   std::optional<QueueId> moved_to{};  ///< The operator moves its messages, and allows no drops.
+  std::string vhost{"/"};
+  bool is_federated{false};   ///< A federation link brings its messages.
+  bool sheds_refused{false};  ///< The publishes that its limit refuses become dead letters.
 };
 
 /// The limits that a policy or a version of the arguments gives to a queue. 0 means no limit.
@@ -177,6 +180,8 @@ struct Request {
   std::size_t count{0};  ///< in the answer to a purge or a deletion
   bool if_empty{false}, is_refused{false};
   bool is_rescue{false};  ///< It deletes a failed queue between its backup and its restore.
+  /// It deletes the queue with its virtual host, super stream or MQTT session, and counts nothing.
+  bool is_wholesale{false};
 };
 
 /// The time from `fail_queue` until the queue is back, or its successor has been restored.
@@ -297,6 +302,17 @@ struct Observation {
   std::optional<std::size_t> consumers{};
 };
 
+/// An access to a value that replaces its predecessor: a stored offset or a retained message.
+struct ValueAccess {
+  enum class Kind : std::uint8_t { read, write };
+
+  Kind kind{Kind::read};
+  std::string name;
+  std::optional<std::uint64_t> value{};  ///< A write without one clears the value.
+  ConnectionId connection{0};
+  Span span{};  ///< It has no end without a successful answer.
+};
+
 struct Fault {
   enum class Kind : std::uint8_t {
     stall,
@@ -359,6 +375,8 @@ struct History {
   std::vector<FlowBackup> flow_backups;
   std::vector<Account> accounts;  ///< Only an operated run records them, and the endings.
   std::vector<Ending> endings;
+  std::vector<ValueAccess> value_accesses;
+  std::vector<Micros> link_starts;       ///< the times at which a federation link has connected
   std::set<std::uint32_t> amqp_methods;  ///< the ids of those that clients have sent
   std::set<std::string> stomp_commands;  ///< likewise
   std::set<std::uint16_t> stream_keys;   ///< likewise

@@ -183,6 +183,7 @@ class ExitAccounts {
 
   /// The answer counts only the ready messages, and none of a queue that does not answer.
   std::size_t room_of_deletion(const Request& request, Span effect) const {
+    if (request.is_wholesale) return SIZE_MAX;
     const bool is_counted = request.succeeded_at != kNever && evidence_.is_calm(effect);
     if (const Outage* outage = evidence_.outage_during(request.queue, effect);
         outage != nullptr && !request.if_empty)
@@ -207,10 +208,12 @@ Reason reason_to_go_on(const Evidence& evidence, const Places& places, const Del
   if (delivery.queue != places.front() || history.messages[delivery.message].delay != 0)
     if (evidence.may_be_absent(delivery.queue, {delivery.at, time}))
       return "its target was declared anew";
-  const Span way{history.messages[delivery.message].sent_at(), delivery.at + kRecovery};
-  if (history.queues[places.front()].type == Queue::Type::stream && places.size() > 1 &&
-      !evidence.is_calm(way))
-    return "read from a stream again after a fault";
+  if (const Span since{history.messages[delivery.message].sent_at(), time};
+      history.queues[delivery.queue].is_federated &&
+      (!evidence.is_calm(since) || std::ranges::any_of(history.link_starts, [since](Micros at) {
+        return since.contains({at, at});
+      })))
+    return "forwarded again by a federation link";
   return nullptr;
 }
 
@@ -241,9 +244,24 @@ void check_single_arrival(const Evidence& evidence, const Places& places, Messag
   }
 }
 
+/// A calm cluster refuses a publish only for the limit, which makes a dead letter of each.
+void check_refused_publishes(const Evidence& evidence, QueueId queue, MessageId id,
+                             Verdict& verdict) {
+  const Queue& source = evidence.history.queues[queue];
+  if (!source.sheds_refused || !source.dead_letter_queue) return;
+  const auto is_shed = [&evidence](const Publish& publish) {
+    return publish.refused_at != kNever && evidence.is_calm({publish.sent_at, publish.refused_at});
+  };
+  if (std::ssize(evidence.deliveries(*source.dead_letter_queue, id)) <
+      std::ranges::count_if(evidence.history.messages[id].publishes, is_shed))
+    verdict.violations.emplace("loss-has-a-reason",
+                               evidence.describe(*source.dead_letter_queue, id));
+}
+
 void follow_message(const Evidence& evidence, const std::vector<QueueId>& choice, MessageId id,
                     ExitAccounts& exits, Verdict& verdict) {
   const Message& message = evidence.history.messages[id];
+  check_refused_publishes(evidence, choice.front(), id, verdict);
   std::vector<Places> branches = branches_of(evidence.history, choice.front(), message);
   for (const Places& branch : branches) {
     if (evidence.history.is_operated) check_single_arrival(evidence, branch, id, verdict);

@@ -19,15 +19,17 @@ void record_methods(std::string_view bytes, std::set<amqp::MethodId>& methods) {
 
 }  // namespace
 
-AmqpClient::AmqpClient(Scene& scene, std::string name)
+AmqpClient::AmqpClient(Scene& scene, std::string name, std::string vhost)
     : Client(scene, std::move(name),
              [](broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer) {
                return std::make_unique<broker::Session>(broker, driver, std::move(peer),
                                                         amqp::ConnectionLimits{});
-             }) {}
+             }),
+      vhost_(std::move(vhost)) {}
 
 void AmqpClient::on_connected() {
   shovel::ClientOptions options;
+  options.vhost = vhost_;
   options.heartbeat_s = static_cast<std::uint16_t>(patience_ / kSecond / 2 + 1);
   options.answer_ms = patience_ / 1'000;
   amqp_.emplace(static_cast<shovel::ClientHandler&>(*this), options, world_.now_ms());

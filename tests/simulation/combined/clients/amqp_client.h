@@ -12,7 +12,7 @@ namespace warren::simulation::combined {
 
 class AmqpClient : public Client, private shovel::ClientHandler {
  public:
-  AmqpClient(Scene& scene, std::string name);
+  AmqpClient(Scene& scene, std::string name, std::string vhost = "/");
 
  protected:
   /// Whether the channel is open, and no call is under way.
@@ -43,6 +43,8 @@ class AmqpClient : public Client, private shovel::ClientHandler {
     on_error(why);
     hang_up(why);
   }
+
+  const std::string vhost_;
 };
 
 }  // namespace warren::simulation::combined

@@ -25,6 +25,8 @@ inline std::vector<Binding> bindings_of(const Flow& flow, const QueuePlan& queue
   for (const int key : queue.keys) {
     FieldTable arguments;
     if (flow.exchange_type == "headers") arguments.set("key", FieldValue(flow.key_header(key)));
+    if (flow.discards == Discard::super_stream)
+      arguments.set("x-stream-partition-order", FieldValue(std::int64_t{key}));
     bindings.push_back({flow.routing_key(key), arguments.encode()});
   }
   return bindings;

@@ -8,7 +8,7 @@ namespace {
 class CommittingPublisher final : public AmqpClient {
  public:
   CommittingPublisher(Scene& scene, const Flow& flow)
-      : AmqpClient(scene, flow.name + "-committer"), committer_(scene, flow) {}
+      : AmqpClient(scene, flow.name + "-committer", flow.vhost()), committer_(scene, flow) {}
 
  private:
   bool is_done() const override { return true; }

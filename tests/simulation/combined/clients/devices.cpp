@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include "node/protocols/mqtt/mqtt.h"
@@ -10,9 +11,7 @@ namespace {
 
 using mqtt::PacketType;
 
-constexpr std::uint8_t kQos1Flag = 0x02, kDupFlag = 0x08;
-
-std::string topic_of(const Flow& flow, int key) { return fmt::format("{}/k{}", flow.name, key); }
+constexpr std::uint8_t kQos1Flag = 0x02, kDupFlag = 0x08, kRetainFlag = 0x01;
 
 class Device : public Client {
  public:
@@ -25,6 +24,7 @@ class Device : public Client {
 
  protected:
   bool is_accepted() const { return machine() != nullptr && is_accepted_; }
+  virtual bool may_have_lost_session() const { return false; }
   virtual void on_accepted() = 0;
   virtual void on_packet(PacketType type, std::uint8_t flags, mqtt::FieldReader fields) = 0;
   virtual void work() = 0;
@@ -61,7 +61,7 @@ class Device : public Client {
 
   void on_connack(bool is_session_present, bool is_success) {
     if (!is_success) return hang_up("CONNECT is refused");
-    if (std::exchange(has_session_, true) && !is_session_present)
+    if (std::exchange(has_session_, true) && !is_session_present && !may_have_lost_session())
       throw Violation{"session-is-kept", name() + " has lost its session"};
     is_accepted_ = true;
     on_accepted();
@@ -95,9 +95,13 @@ class PublishingDevice final : public Device {
   bool is_done() const override { return outbox_.is_empty(); }
   bool wants_connection() const override { return scene_.phase == Phase::traffic || !is_done(); }
   void on_accepted() override { outbox_.on_new_connection(); }
+  bool retains() const { return flow_.discards == Discard::retained_messages; }
 
   void on_packet(PacketType type, std::uint8_t, mqtt::FieldReader fields) override {
-    if (type == PacketType::puback) outbox_.on_answer(numbers_.at(fields.u16()), false, true);
+    if (type != PacketType::puback) return;
+    const std::uint16_t packet_id = fields.u16();
+    outbox_.on_answer(numbers_.at(packet_id), false, true);
+    if (retains()) history_.value_accesses[writes_.at(packet_id)].span.end = world_.now();
   }
 
   void work() override {
@@ -107,9 +111,18 @@ class PublishingDevice final : public Device {
       const auto packet_id = static_cast<std::uint16_t>(message.key + 1);
       numbers_[packet_id] = outbox_.last_number();
       std::string body;
-      mqtt::put_string(body, topic_of(flow_, message.key));
+      mqtt::put_string(body, flow_.mqtt_topic(message.key));
       mqtt::put_number(body, packet_id, 2);
-      const std::uint8_t flags = message.publishes.size() > 1 ? kQos1Flag | kDupFlag : kQos1Flag;
+      std::uint8_t flags = message.publishes.size() > 1 ? kQos1Flag | kDupFlag : kQos1Flag;
+      if (retains()) {
+        flags |= kRetainFlag;
+        writes_[packet_id] = history_.value_accesses.size();
+        history_.value_accesses.push_back({ValueAccess::Kind::write,
+                                           flow_.mqtt_topic(message.key),
+                                           *id,
+                                           connection_id_,
+                                           {world_.now()}});
+      }
       send(device_packet(PacketType::publish, flags, body + body_of(*id, message.is_huge)));
     }
   }
@@ -117,6 +130,7 @@ class PublishingDevice final : public Device {
   const Flow& flow_;
   Outbox outbox_;
   std::map<std::uint16_t, std::uint64_t> numbers_;  ///< the outbox's number for each packet id
+  std::map<std::uint16_t, std::size_t> writes_;     ///< likewise, the index of a retained value
 };
 
 class SubscribingDevice final : public Device {
@@ -131,31 +145,57 @@ class SubscribingDevice final : public Device {
   bool is_done() const override {
     return is_subscribed_ && is_accepted() && unacknowledged_.empty();
   }
+  /// The operator can delete a session only while its device is away.
   bool wants_connection() const override {
-    return scene_.phase != Phase::traffic || world_.now() >= returns_at_;
+    constexpr Micros kAbsence = 6 * kSecond;
+    const bool is_away = is_discarded() && world_.now() / kAbsence % 2 == 0;
+    return scene_.phase != Phase::traffic || (world_.now() >= returns_at_ && !is_away);
+  }
+  bool is_discarded() const { return flow_.discards == Discard::mqtt_session; }
+  bool may_have_lost_session() const override {
+    return std::ranges::any_of(history_.requests, [this](const Request& request) {
+      return request.kind == Request::Kind::delete_queue && request.queue == queue_.id &&
+             request.succeeded_at >= subscribed_at_;
+    });
   }
 
   void on_accepted() override {
     unacknowledged_.clear();
     connection().consumes = queue_.id;
     connection().subscribed_at = world_.now();
+    if (is_discarded()) {
+      is_subscribed_ = false;
+      subscription_ = history_.requests.size();
+      history_.requests.push_back(
+          {Request::Kind::declare, queue_.id, connection_id_, world_.now()});
+    }
     if (is_subscribed_) return;
     std::string body;
     mqtt::put_number(body, 1, 2);
     for (const int key : queue_.keys) {
-      mqtt::put_string(body, topic_of(flow_, key));
+      mqtt::put_string(body, flow_.mqtt_topic(key));
       mqtt::put_number(body, 1, 1);
     }
     send(device_packet(PacketType::subscribe, kQos1Flag, body));
   }
 
   void on_packet(PacketType type, std::uint8_t flags, mqtt::FieldReader fields) override {
-    if (type == PacketType::suback) is_subscribed_ = true;
+    if (type == PacketType::suback) on_subscribed(fields);
     if (type != PacketType::publish) return;
     fields.string();
     const std::uint16_t packet_id = fields.u16();
     unacknowledged_.emplace_back(
         packet_id, record_delivery(queue_.id, fields.rest(), (flags & kDupFlag) != 0));
+  }
+
+  void on_subscribed(mqtt::FieldReader fields) {
+    fields.u16();
+    if (fields.rest().find('\x80') != std::string_view::npos)
+      return hang_up("a subscription is refused");
+    is_subscribed_ = true;
+    if (!subscription_) return;
+    history_.requests[*subscription_].succeeded_at = world_.now();
+    subscribed_at_ = history_.requests[*subscription_].sent_at;
   }
 
   void work() override {
@@ -171,6 +211,8 @@ class SubscribingDevice final : public Device {
   const QueuePlan& queue_;
   const Micros returns_at_;
   bool is_subscribed_{false};
+  std::optional<std::size_t> subscription_;  ///< the last request, if each connection makes one
+  Micros subscribed_at_{0};  ///< the time of the last such request that has succeeded
   std::vector<std::pair<std::uint16_t, std::size_t>> unacknowledged_;
 };
 

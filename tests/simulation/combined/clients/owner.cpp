@@ -15,7 +15,7 @@ namespace {
 class Owner final : public AmqpClient {
  public:
   Owner(Scene& scene, const Flow& flow, const QueuePlan& plan)
-      : AmqpClient(scene, scene.history.queues[plan.id].name + "-owner"),
+      : AmqpClient(scene, scene.history.queues[plan.id].name + "-owner", flow.vhost()),
         flow_(flow),
         plan_(plan),
         queue_(history_.queues[plan.id]) {}
@@ -187,6 +187,7 @@ class Owner final : public AmqpClient {
   void add_exchanges() {
     FieldTable arguments, entry_arguments;
     if (flow_.is_delayed()) arguments.set("x-delayed-type", FieldValue(std::string("direct")));
+    if (flow_.discards == Discard::super_stream) arguments.set("x-super-stream", FieldValue(true));
     if (flow_.deduplicates()) arguments.set("x-cache-size", std::int64_t{1'000});
     if (flow_.exchange_type == "x-federation-upstream")
       arguments.set("x-max-hops", std::int64_t{1});

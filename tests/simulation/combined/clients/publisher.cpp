@@ -9,7 +9,8 @@ namespace {
 class Publisher final : public AmqpClient {
  public:
   Publisher(Scene& scene, const Flow& flow, const PublisherPlan& plan)
-      : AmqpClient(scene, fmt::format("{}-publisher{}", flow.name, plan.keys.front())),
+      : AmqpClient(scene, fmt::format("{}-publisher{}", flow.name, plan.keys.front()),
+                   flow.vhost()),
         flow_(flow),
         plan_(plan),
         outbox_(scene, flow, plan) {}

@@ -311,8 +311,13 @@ class StreamConsumer final : public StreamUser {
     const std::uint64_t offset = next_offset_ + 1;  // The answer 0 means that there is none.
     const auto unseen = unseen_offsets_.insert(offset);
     tell(StreamFrame::command(StreamCommand::store_offset).text(name()).text(stream_).u64(offset));
-    const auto check = [this, offset, unseen](ByteReader& in) {
+    const std::size_t write = history_.value_accesses.size();
+    history_.value_accesses.push_back(
+        {ValueAccess::Kind::write, name(), offset, connection_id_, {world_.now()}});
+    const auto check = [this, offset, unseen, write](ByteReader& in) {
       const std::uint64_t stored = in.u64();
+      history_.value_accesses[write].span.end = world_.now();
+      if (stored == 0 && scene_.plan.flow_of(id_).discards == Discard::stored_offset) return;
       if (!unseen_offsets_.contains(stored))
         throw Violation{"offset-is-kept",
                         fmt::format("{} has stored {}, and is told {}", name(), offset, stored)};

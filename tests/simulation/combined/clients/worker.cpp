@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <deque>
+#include <set>
 #include <utility>
 
 #include "node/message/delivery_mark.h"
@@ -19,7 +20,8 @@ constexpr const char* kNumberOfRetry = "tracestate";
 class Worker final : public AmqpClient {
  public:
   Worker(Scene& scene, QueueId queue, const WorkerPlan& plan)
-      : AmqpClient(scene, scene.history.queues[queue].name + "-worker"),
+      : AmqpClient(scene, scene.history.queues[queue].name + "-worker",
+                   scene.history.queues[queue].vhost),
         queue_id_(queue),
         queue_(history_.queues[queue]),
         plan_(plan),
@@ -130,16 +132,24 @@ class Worker final : public AmqpClient {
   void on_delivery(const shovel::Incoming& message) override {
     polled_at_ = kNever;
     has_found_nothing_ = false;
+    if (queue_.type == Queue::Type::stream && !take_from_stream(message)) return;
     const std::size_t delivery = record_delivery(queue_id_, message.body, message.redelivered);
     if (plan_.republishes) return keep_whole(message, delivery);
-    if (queue_.type == Queue::Type::stream) {
-      const auto properties = amqp::decode_properties(message.properties);
-      next_offset_ = properties->headers->find("x-stream-offset")->as_int().value() + 1;
-      amqp_->acknowledge(message.tag);
-    } else if (!queue_.has_auto_ack) {
+    if (queue_.type != Queue::Type::stream && !queue_.has_auto_ack)
       return jobs_.push_back({message.tag, delivery});
-    }
     record_answer(delivery, Delivery::Answer::acknowledged);
+  }
+
+  /// Returns false for a message that the worker has read before. A partition may have been
+  /// replaced, so its worker always reads it from the start.
+  bool take_from_stream(const shovel::Incoming& message) {
+    const auto properties = amqp::decode_properties(message.properties);
+    const std::int64_t offset = properties->headers->find("x-stream-offset")->as_int().value();
+    amqp_->acknowledge(message.tag);
+    if (scene_.plan.flow_of(queue_id_).discards == Discard::super_stream)
+      return read_.emplace(offset, message_of(history_, message.body)).second;
+    next_offset_ = offset + 1;
+    return true;
   }
 
   void keep_whole(const shovel::Incoming& message, std::size_t delivery) {
@@ -248,7 +258,8 @@ class Worker final : public AmqpClient {
   std::optional<MessageId> retry_;  ///< of the first job, while it awaits its confirm
   Micros job_ends_at_{0};
   std::int64_t next_offset_{0};
-  Micros polled_at_{kNever};  ///< while a get awaits its answer
+  std::set<std::pair<std::int64_t, MessageId>> read_;  ///< from a partition, with their offsets
+  Micros polled_at_{kNever};                           ///< while a get awaits its answer
   Micros next_poll_at_{0};
   bool has_found_nothing_{false}, is_hurried_{false};
 };

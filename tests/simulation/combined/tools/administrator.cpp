@@ -61,7 +61,8 @@ class FlowAdministrator final : public ApiUser {
       case Chore::trace: return switch_tracing(catalogue);
       case Chore::change_retention: return change_retention(catalogue);
       case Chore::delete_shovel: return {shovel_deletion(source_)};
-      case Chore::restart_shovel: restart_shovel(scene_.site, source_); break;
+      case Chore::restart_shovel: restart_bridge(scene_.site, source_.name); break;
+      case Chore::restart_link: restart_bridge(scene_.site, flow_.exchange); break;
       case Chore::activate: break;
     }
     return {};

@@ -24,13 +24,24 @@ std::unique_ptr<ApiUser> make_rescuer(Scene& scene, QueueId queue);
 std::unique_ptr<ApiUser> make_flow_backup(Scene& scene, const Flow& flow);
 /// Does the chores of the flow again and again.
 std::unique_ptr<ApiUser> make_administrator(Scene& scene, const Flow& flow);
-/// Runs the shovels of the catalogue while the node leads the metadata.
-std::unique_ptr<whole_nodes::AppService> make_shovel_service(whole_nodes::App& app);
+/// Deletes the flow's virtual host or super stream now and then, and adds it again.
+std::unique_ptr<ApiUser> make_flow_remover(Scene& scene, const Flow& flow);
+/// Deletes the flow's MQTT session or clears its retained messages, and saves and loads both.
+std::unique_ptr<ApiUser> make_mqtt_operator(Scene& scene, const Flow& flow);
+/// Asks for the offset that the stream's reader has stored, and resets it.
+std::unique_ptr<ApiUser> make_offset_resetter(Scene& scene, const Queue& stream);
+/// Add a virtual host that the clients may use.
+std::vector<metadata::Command> vhost_commands(const std::string& vhost);
+/// Runs the shovels and federation links of the catalogue while the node leads the metadata.
+std::unique_ptr<whole_nodes::AppService> make_bridge_service(whole_nodes::App& app,
+                                                             History& history);
+/// Defines the link from the flow's entry to its exchange.
+metadata::Command upstream_command(const Flow& flow, int prefetch);
 /// Defines a shovel within the cluster.
 metadata::Command shovel_command(const Queue& source, const Queue& target, int prefetch);
 metadata::Command shovel_deletion(const Queue& source);
-/// Restarts the shovel on each node that runs it.
-void restart_shovel(Site& site, const Queue& source);
+/// Restarts the shovel of this queue, or the link of this exchange, on each node that runs it.
+void restart_bridge(Site& site, const std::string& name);
 
 /// The node's endpoint of the queue if the node serves that queue, or null.
 inline std::shared_ptr<broker::ServedQueue> served_queue(broker::Broker& broker,
