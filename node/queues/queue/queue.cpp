@@ -508,11 +508,6 @@ TargetLines* target_lines_of(Queue& queue) {
 
 Outbox* outbox_of(Queue& queue) { return queue.over() ? nullptr : queue.dispatcher_.state().kept_outbox.get(); }
 
-bool Queue::keeps(TransferKind kind) const {
-  if (kind == TransferKind::parcel) return !over() && dispatcher_.unready().count<MessageState::forwarding>() != 0;
-  return !over() && settings_->delays == (kind == TransferKind::due) && dead_letters() != 0;
-}
-
 void Queue::retry_dead_letters() {
   change([&] {
     dispatcher_.unready().dead_letters().retry_now();

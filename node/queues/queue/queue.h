@@ -56,8 +56,6 @@ class Queue final : public ServedQueue {
   const FormerConsumer* former_consumer() const { return dispatcher_.consumers().former(); }
   /// The number of messages that are kept until the dead letter targets have them.
   std::uint64_t dead_letters() const { return dispatcher_.unready().count<MessageState::dying>(); }
-  /// Whether messages of this kind wait here for other queues.
-  bool keeps(TransferKind kind) const;
   bool looked_at() override {
     changed_ = false;
     return true;

@@ -5,9 +5,9 @@
 #include "base/error_cause.h"
 #include "base/plumbing/json_reader.h"
 #include "node/bridges/bridges.h"
+#include "node/message/transfer_ways.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/queue_groups.h"
-#include "node/queues/queue/queue.h"
 #include "node/runtime/node.h"
 #include "node/runtime/own_call.h"
 #include "node/standby/link/fitness.h"
@@ -43,11 +43,12 @@ bool all_queues_passive(broker::Broker& broker) {
 
 /// Whether a queue keeps a message for another one in a form that the standby does not copy.
 bool has_uncopied_transfers(const broker::Broker& broker) {
-  return std::ranges::any_of(broker.queues().served(), [&broker](const auto& entry) {
-    const auto queue = broker.queues().queue(entry.first);
-    return queue && std::ranges::any_of(broker::kTransferWays, [&queue](const broker::WayRow& way) {
-             return way.kind && !broker::is_copied_in_transit(*way.kind) && queue->keeps(*way.kind);
-           });
+  return std::ranges::any_of(broker.queues().served(), [](const auto& entry) {
+    const broker::QueueStats stats = entry.second->stats();
+    return std::ranges::any_of(broker::kTransferWays, [&stats](const broker::WayRow& way) {
+      if (!way.kind || broker::is_copied_in_transit(*way.kind)) return false;
+      return (way.kind == broker::TransferKind::parcel ? stats.parcel_bytes : stats.unacked) != 0;
+    });
   });
 }
 
