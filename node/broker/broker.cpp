@@ -12,6 +12,7 @@
 #include "node/broker/attribution.h"
 #include "node/broker/object_limits.h"
 #include "node/broker/deletion/plain_deletion.h"
+#include "node/broker/deletion/unseen_copies.h"
 #include "node/broker/fairness/fair_admission.h"
 #include "node/broker/memory/client_rooms.h"
 #include "node/broker/owners/local_owners.h"
@@ -146,7 +147,8 @@ void Broker::apply_rest(std::shared_ptr<std::vector<metadata::Command>> all, std
 void Broker::propose(std::vector<metadata::Command> commands, std::function<void(std::vector<Result<void>>)> done,
                      const Requester& requester) {
   const auto removals = std::ranges::count_if(commands, DebtInquiries::removes_route);
-  if (removals == 0 || !has_lasting_transfers()) return env_.propose(std::move(commands), std::move(done), requester);
+  if (removals == 0 || !has_lasting_transfers())
+    return propose_unless_copies_are_unseen(*this, std::move(commands), std::move(done), requester);
   const auto all = std::make_shared<const std::vector<metadata::Command>>(std::move(commands));
   const auto go_on = [this, all, done, requester, since = steady_ms(), left = std::make_shared<std::ptrdiff_t>(removals),
                       unrouted = std::make_shared<std::uint64_t>(0)](DebtCount letters) {
@@ -155,7 +157,8 @@ void Broker::propose(std::vector<metadata::Command> commands, std::function<void
     if (*unrouted != 0)
       return done(std::vector<Result<void>>(all->size(), make_error(Errc::unavailable,
           "dead letters that may need this exchange or binding wait for a queue that takes none; nothing was changed")));
-    if (!has_gone_after_delay(requester, steady_ms() - since)) return env_.propose(*all, done, requester);
+    if (!has_gone_after_delay(requester, steady_ms() - since))
+      return propose_unless_copies_are_unseen(*this, *all, done, requester);
     done(std::vector<Result<void>>(all->size(), make_error(Errc::timeout, "the caller has left before the change was proposed")));
   };
   for (const metadata::Command& command : *all)

@@ -7,6 +7,7 @@
 #include "base/plumbing/json_reader.h"
 #include "node/access/passwords.h"
 #include "node/broker/attribution.h"
+#include "node/broker/deletion/unseen_copies.h"
 #include "node/broker/quotas/limit_usage.h"
 #include "node/broker/publish_holds.h"
 #include "node/control/admin.h"
@@ -294,7 +295,11 @@ void delete_vhost(AdminCall& call) {
   const std::string name = call.text("name");
   if (call.broker().catalogue().find_vhost(name) == nullptr)
     return call.sink->fail(Errc::not_found, fmt::format("Virtual host '{}' does not exist", name), Cause::no_such_vhost);
-  apply(call, metadata::DeleteVhost{name});
+  if (!call.flag("force")) return apply(call, metadata::DeleteVhost{name});
+  broker::force_deletions(call.broker(), call.sink->caller().for_events(), {metadata::DeleteVhost{name}},
+                          [sink = call.sink](const Result<void>& result) {
+                            result ? sink->done(json::object{}) : sink->fail(result.error());
+                          });
 }
 
 void update_vhost_metadata(AdminCall& call) {

@@ -10,6 +10,7 @@
 #include "cluster/metadata/walk.h"
 #include "node/broker/attribution.h"
 #include "node/broker/client.h"
+#include "node/broker/deletion/unseen_copies.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/turn/client_turns.h"
 #include "node/control/admin.h"
@@ -189,6 +190,14 @@ void delete_queue(AdminCall& call) {
     return call.sink->fail(Errc::not_found,
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
   const broker::DeleteIf condition{call.flag("if_unused"), call.flag("if_empty")};
+  if (const auto* def = call.broker().catalogue().find_queue(call.vhost(), name);
+      call.flag("force") && !condition.any() && broker::has_lost_most_copies(call.broker(), *def))
+    return broker::force_deletions(call.broker(), call.sink->caller().for_events(),
+                                   {metadata::DeleteQueue{def->vhost, name, def->uid}},
+                                   [sink = call.sink](const Result<void>& result) {
+                                     if (!result) return sink->fail(result.error());
+                                     sink->done(json::object{{"messages", 0}});
+                                   });
   broker::delete_queue_as(
       call.broker(), call.sink->caller().for_events(), queue, condition,
       [sink = call.sink, &broker = call.broker(), queue](const broker::QueueDeletion& end) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/plumbing/json_reader.h"
+#include "node/broker/deletion/unseen_copies.h"
 #include "node/broker/super_stream.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
@@ -156,6 +157,9 @@ void delete_super_stream(AdminCall& call) {
   auto commands =
       broker::super_stream_deletions(call.broker().catalogue(), call.vhost(), call.text("name"));
   if (!commands) return call.sink->fail(commands.error());
+  if (call.flag("force"))
+    return broker::force_deletions(call.broker(), call.sink->caller().for_events(),
+                                   std::move(*commands), answer(call));
   call.broker().apply_all(std::move(*commands), answer(call), call.sink->caller().for_events());
 }
 

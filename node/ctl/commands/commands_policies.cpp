@@ -32,6 +32,7 @@ const Command kTable[] = {
      .group = Group::vhosts,
      .summary = "Deletes a virtual host with everything in it",
      .arguments = "name",
+     .options = "force!",
      .flags = kApp,
      .banner = "Deleting vhost \"{name}\" ..."},
     {.name = "list_vhosts",

@@ -61,6 +61,7 @@ const Command kStreamCommands[] = {
      .group = Group::queues,
      .summary = "Deletes a super stream: its exchange and its streams with all messages",
      .arguments = "name",
+     .options = "force!",
      .flags = kApp | kVhost | kCheck,
      .banner = "Deleting super stream {name} ..."},
     {.name = "list_stream_connections",
