@@ -9,7 +9,6 @@
 #include "base/bound.h"
 #include "base/error_cause.h"
 #include "node/broker/dead_letter.h"
-#include "node/broker/deletion/replaced_queue.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/clients/message_writer.h"
@@ -41,12 +40,6 @@ Result<void> check_extra_keys(Caller& caller, std::string_view exchange, std::st
                     fmt::format("the {} routing keys in CC and BCC need more than {} steps to be "
                                 "matched against the bindings",
                                 extra.size(), kExtraKeyStepsMax));
-}
-
-/// The default exchange has no bindings, so a node that is cut off doubts only the queues. Any
-/// other node may reach a queue's nodes, but know only a deleted queue of the name.
-bool doubts_only_queues(const Caller& caller, std::string_view exchange) {
-  return exchange.empty() && caller.broker().env().lacks_majority();
 }
 
 }  // namespace
@@ -131,9 +124,12 @@ void MessageWriter::make_room_for_routes() {
 bool MessageWriter::waits_for_bindings() {
   const BrokerEnv& env = caller_.broker().env();
   const metadata::Freshness freshness = env.freshness();
-  const bool doubts = !freshness.is_current && route_->reply_token.empty();
-  if (!doubts || !freshness.is_worth_waiting ||
-      (doubts_only_queues(caller_, exchange_) && !needs_current_bindings(*route_))) [[likely]] {
+  // The default exchange has no bindings, so a node that is cut off goes on serving the queues that
+  // it reaches. Any other node may reach a queue's nodes, but know only a deleted queue of the
+  // name.
+  const bool doubts = !freshness.is_current && route_->reply_token.empty() &&
+                      !(exchange_.empty() && env.lacks_majority());
+  if (!doubts || !freshness.is_worth_waiting) [[likely]] {
     checks_.doubts_bindings = doubts;
     const auto since = std::exchange(outage_.awaits_bindings_since, std::nullopt);
     if (since && env.steady_ms() - *since >= OrderGuard::kLateMs && caller_.connection() != nullptr)
@@ -148,10 +144,6 @@ bool MessageWriter::waits_for_bindings() {
 /// Whether a confirm of the current message would promise that every bound queue keeps it. The
 /// confirm of a returned message promises nothing.
 bool MessageWriter::needs_current_bindings(const Route& route) const {
-  if (doubts_only_queues(caller_, exchange_))
-    return std::ranges::any_of(route.targets, [this](const Target* t) {
-      return may_confirm_for_replaced_queue(caller_.broker(), t->queue->def().uid);
-    });
   if (route.targets.empty()) return unroutable_ == IfUnroutable::drop;
   return (checked_.flags() & kPersistent) != 0 ||
          std::ranges::any_of(route.targets,
@@ -160,9 +152,7 @@ bool MessageWriter::needs_current_bindings(const Route& route) const {
 
 bool MessageWriter::is_route_in_doubt() const {
   return (route_->unsure && unroutable_ == IfUnroutable::drop) ||
-         (checks_.doubts_bindings &&
-          (needs_current_bindings(*route_) ||
-           (route_->unreachable && !doubts_only_queues(caller_, exchange_))));
+         (checks_.doubts_bindings && (route_->unreachable || needs_current_bindings(*route_)));
 }
 
 Result<void> MessageWriter::check_confirmable(std::string_view props) {

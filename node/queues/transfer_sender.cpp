@@ -310,7 +310,8 @@ bool TransferSender::awaits_metadata(const metadata::QueueDef& source,
   if (freshness.is_current || source.exclusive) return false;
   if (!outlives_its_node(source) && (source.auto_delete || !freshness.is_worth_waiting))
     return false;
-  if (exchange == nullptr && !freshness.knows_newer) return false;
+  if (exchange == nullptr ? !freshness.knows_newer : exchange->empty() && cluster_.lacks_majority())
+    return false;
   if (awaiting_metadata_.empty()) awaited_in_ = {freshness, cluster_.lacks_majority()};
   if (awaiting_metadata_.insert(source.uid).second && !freshness.is_worth_waiting)
     tell_kept(source, "this node may lack the latest bindings");

@@ -112,7 +112,8 @@ std::size_t Context::held_bytes() const {
   return sum;
 }
 
-/// A node that is cut off goes on answering queries about the streams that it knows.
+/// As with the default exchange, a node that is cut off goes on serving the streams that it
+/// reaches.
 bool Context::doubts_streams() const {
   return !broker().env().freshness().is_current && !broker().env().lacks_majority();
 }

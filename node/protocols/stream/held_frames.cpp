@@ -5,7 +5,6 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
-#include "node/broker/deletion/replaced_queue.h"
 #include "node/broker/publish_holds.h"
 #include "node/protocols/stream/stream_admin.h"
 
@@ -47,15 +46,14 @@ bool HeldFrames::begins_to_wait(std::string_view frame) {
     waits_ = false;
     if (!begins_to_wait(head)) context_.session.touch();
   };
-  const auto publisher = static_cast<std::uint8_t>(frame[kPublisherAt]);
-  if (context_.broker().env().freshness().is_worth_waiting &&
-      broker::may_confirm_for_replaced_queue(context_.broker(), publishers_.stream_of(publisher))) {
+  if (context_.doubts_streams() && context_.broker().env().freshness().is_worth_waiting) {
     waits_ = true;
     context_.caller.catch_up({.awaits_lease = true}, again);
     return true;
   }
   if (!alarms.has_holds()) return false;
-  const metadata::QueueUid stream = publishers_.stream_of(publisher);
+  const metadata::QueueUid stream =
+      publishers_.stream_of(static_cast<std::uint8_t>(frame[kPublisherAt]));
   if (!alarms.holds().is_held(stream)) return false;
   waits_ = true;
   broker::wait_for_hold(context_.caller, stream, again);

@@ -7,7 +7,6 @@
 
 #include "base/text.h"
 #include "node/broker/definitions/admission.h"
-#include "node/broker/deletion/replaced_queue.h"
 #include "node/clients/batch_counts.h"
 
 namespace warren::stream_protocol {
@@ -86,10 +85,8 @@ Result<void> Publishers::publish(std::string_view frame, Millis arrived_ms) {
   const bool exists = known && context_.exists(*found->second.handle->link().queue);
   lost_some_ = lost_some_ || (known && !exists);
   // HeldFrames has let the frame wait for as long as that was of use.
-  const bool open =
-      exists && (context_.broker().env().freshness().is_worth_waiting ||
-                 !broker::may_confirm_for_replaced_queue(
-                     context_.broker(), found->second.handle->link().queue->def().uid));
+  const bool open = exists && (!context_.doubts_streams() ||
+                               context_.broker().env().freshness().is_worth_waiting);
   broker::SizeCounts& sizes = context_.caller.protocol_counts().sizes;
   std::vector<std::uint64_t> too_large, not_open;
   entries_.clear();

@@ -117,13 +117,11 @@ void GroupQueue::send(Sending& sending) {
   batch->answered();
 }
 
-/// Refuses the unsent publishes that could land behind their successors, or be confirmed by a queue
-/// that the cluster has deleted. Returns false if it is too early to decide, and nothing may be
-/// sent yet.
+/// Refuses the unsent publishes that could land behind their successors. Returns false if it is too
+/// early to decide, and nothing may be sent yet.
 bool GroupQueue::drop_late_publishes() {
   constexpr Millis kCatchUpMs = 3'000;
   const Millis now = host_.steady_ms();
-  const metadata::Freshness freshness = host_.cluster().freshness();
   const OrderGuard* asked = nullptr;
   bool is_protected = false;
   std::set<const OrderGuard*> late;
@@ -134,11 +132,6 @@ bool GroupQueue::drop_late_publishes() {
     // A publisher's following batches are late too, so that none of them is stored after a gap.
     if (now - batch.begun_ms >= OrderGuard::kLateMs) late.insert(&guard);
     if (sending.sent || sending.records.empty()) continue;
-    if (!freshness.is_current) {
-      if (freshness.is_worth_waiting || now - since_ < kCatchUpMs) return false;
-      batch.reject(std::exchange(sending.records, {}), def_->uid, RefusalReason::outage);
-      continue;
-    }
     if (std::exchange(asked, &guard) != &guard) is_protected = guard.protects(*def_);
     if (!is_protected) continue;
     if (suspects_leader()) return false;

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <memory>
 #include <set>
 
 #include "node/message/properties.h"
@@ -67,7 +68,7 @@ void cut_off(Site& site, const Machine& machine) {
     if (other != &machine) site.network.cut_both(machine.slot, other->slot);
 }
 
-TEST(OldViewTest, ACutOffNodeConfirmsNothingForItsReplacedQueue) {
+TEST(OldViewTest, AQueueIsNotDeletedWhileItsCutOffNodeConfirms) {
   using metadata::QueueType;
   sites::run_seeds(3, 30, [](World& world, std::uint64_t seed) {
     Site site(world, 3);
@@ -81,13 +82,22 @@ TEST(OldViewTest, ACutOffNodeConfirmsNothingForItsReplacedQueue) {
     ASSERT_NE(lone.app()->broker().queues().served(uid), nullptr);
     cut_off(site, lone);
     site.run_for(world.prng.between(0, 4'000));
-    Operator(site).apply("liveness", first, metadata::DeleteQueue{"/", kReplaced});
-    declare_replaced(first, type, 1);
     const std::uint64_t before = publisher.published;
-    site.run_for(9'000);
-    EXPECT_LE(*publisher.confirmed.rbegin(), before);
+    const std::array<metadata::Command, 3> deletions{metadata::DeleteVhost{"/"},
+                                                     metadata::DeleteQueue{"/", kReplaced},
+                                                     metadata::DeleteQueues{{uid}}};
+    const auto refusals = std::make_shared<std::size_t>(0);
+    for (const metadata::Command& deletion : deletions)
+      first.app()->broker().apply(deletion, [refusals](const Result<void>& result) {
+        if (!result && result.error().code == Errc::unavailable) ++*refusals;
+      });
+    EXPECT_TRUE(site.run_until(20'000, [&] {
+      return *refusals == deletions.size() && *publisher.confirmed.rbegin() > before;
+    }));
     site.heal();
-    EXPECT_TRUE(site.run_until(30'000, [&] { return *publisher.confirmed.rbegin() > before; }));
+    site.run_for(5'000);
+    ASSERT_NE(first.app()->broker().catalogue().find_queue(uid), nullptr);
+    Operator(site).apply("liveness", first, metadata::DeleteQueue{"/", kReplaced});
   });
 }
 
