@@ -141,19 +141,11 @@ std::uint32_t QueuePlacement::planned_copies(const metadata::QueueDef& def,
              classic = def.type == metadata::QueueType::classic;
   const auto own = broker::effective_copies(def, {}).copies;
   const bool by_policy = said && !wishes.initial && (!own || own != wishes.copies);
-  if (by_policy || (classic && said)) return wanted_copies(def);
-  if (classic) return std::max(def.copies, wanted_copies(def));
+  if (classic) return said ? wanted_copies(def) : std::max(def.copies, wanted_copies(def));
+  const std::uint32_t copies = by_policy ? wanted_copies(def) : def.copies;
   const config::ReconciliationSettings& wanted = links_.settings.queues.reconciliation;
-  if (def.type != metadata::QueueType::quorum || !wanted.enabled || wanted.target_group_size == 0)
-    return def.copies;
-  // An initial size does not limit the growth, but a target of the queue or its policy does.
-  metadata::QueueDef bare;
-  bare.type = def.type;
-  for (const char* name : {"x-replicas", "x-quorum-target-group-size"})
-    if (const auto* value = def.arguments.find(name)) bare.arguments.set(name, *value);
-  const auto target = broker::effective_copies(bare, links_.broker.policies_for(def)).copies;
-  return std::max(def.copies,
-                  static_cast<std::uint32_t>(target.value_or(wanted.target_group_size)));
+  if (def.type != metadata::QueueType::quorum || !wanted.enabled) return copies;
+  return std::max(copies, static_cast<std::uint32_t>(wanted.target_group_size));
 }
 
 void QueuePlacement::describe_rules(const metadata::QueueDef& def,

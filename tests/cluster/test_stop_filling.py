@@ -72,12 +72,16 @@ def test_the_deciding_copy_fills_an_empty_node_before_it_stops(bed):
 
 
 @case(weight=8, oracle=False, conf=RECONCILE + "target_group_size = 3\n")
-def test_quorum_queues_grow_to_the_target_size_unless_they_have_their_own(bed):
+def test_quorum_queues_grow_to_the_target_size_even_if_their_own_is_smaller(bed):
+    bed.ctl("n1", "set_policy", "one", "^by_policy$", '{"target-group-size": 1}')
     channel = bed.channel("n1")
-    channel.queue_declare("own", durable=True, arguments={**QUORUM, "x-quorum-target-group-size": 1})
-    channel.queue_declare("q", durable=True, arguments=KINDS["one_quorum"])
-    until(lambda: holders(bed, "n1", "q") == set(ALL), "the queue has three copies")
-    eq(holders(bed, "n1", "own"), {"n1"})
+    channel.queue_declare("classic", durable=True, arguments=KINDS["one_classic"])
+    queues = {"own": {**QUORUM, "x-quorum-target-group-size": 1}, "by_policy": QUORUM,
+              "initial": KINDS["one_quorum"]}
+    for queue, arguments in queues.items():
+        channel.queue_declare(queue, durable=True, arguments=arguments)
+    until(lambda: all(holders(bed, "n1", queue) == set(ALL) for queue in queues), "each has three copies")
+    eq(holders(bed, "n1", "classic"), {"n1"})
 
 
 @case(4, weight=12, oracle=False, conf=f"{RECONCILE}auto_remove = true\n{RECONCILE}interval = 2000\n")
@@ -105,6 +109,8 @@ def test_the_last_copy_in_service_fails_every_check_before_a_restart(bed):
                         (["delete_member", "q", bed[sound].node], QUEUES)):
         shows(bed.ctl(sound, *words, code=69, **tool).text, "last copy in service", "retry_queue")
     shows(str(get(bed, sound, "health/checks/node-is-quorum-critical", code=503)), "last copy in service")
+    shows(bed.ctl(sound, "explain", "stop", bed[sound].node, code=None, tool="rabbitmq-diagnostics").text,
+          "1 queues with 10 ready messages have their last running copy here")
     check("1 queue can lose none" in bed.ctl(sound, "cluster_status", code=None).text, "the tolerance")
     bed.ctl(first, "check_if_node_is_quorum_critical", **QUEUES)  # A restart repairs its copy.
     publisher.basic_publish("", "q", "10", PERSISTENT)
