@@ -311,9 +311,11 @@ struct LoneQueues {
 
   void add(const AdminCall& call, metadata::QueueUid uid, broker::ServedQueue& queue) {
     const auto* def = call.broker().catalogue().find_queue(uid);  // the queue's own may have stale replicas
+    const membership::Standings copies = call.app->group()->table().copy_standings(uid);
     const auto runs_elsewhere = [&](std::uint64_t id) {
       return id != call.app->group()->self().value &&
-             call.app->group()->standings().can(id, membership::Ability::vote_on_queues);
+             copies.can(id, membership::Ability::vote_on_queues) &&
+             !copies.of(id).has(membership::Reason::failed_copy);
     };
     if (def == nullptr || std::ranges::any_of(def->replicas, runs_elsewhere)) return;
     Lone& lone = def->replicas.size() > 1 ? last : def->durable && !def->exclusive ? kept : deleted;

@@ -189,14 +189,19 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
     if (def != nullptr &&
         (question_.need != Need::other_copy || def->type == metadata::QueueType::classic))
       copies = planned_copies(*call_.app, *def);
+    const membership::Standings standings = group.table().copy_standings(open.uid);
     const auto is_caught_up = [&](raft::NodeId node) {
+      // A failed copy votes, but it cannot be the one that keeps the queue in service.
+      if (question_.need == Need::other_copy &&
+          standings.of(node).has(membership::Reason::failed_copy))
+        return false;
       const raft::Progress* progress = core.progress(node);
       return node == group.self() || (progress != nullptr && progress->match() >= open.wanted);
     };
     const auto kind =
         open.uid == kMetadataGroup ? membership::GroupKind::metadata : membership::GroupKind::queue;
     return membership::awaited_copy(question_.need, node_, core.config(), copies,
-                                    membership::look_at(group.standings(), kind, is_caught_up));
+                                    membership::look_at(standings, kind, is_caught_up));
   }
 
   /// True when the group has to be looked at again.

@@ -109,7 +109,7 @@ def test_the_last_copy_in_service_fails_every_check_before_a_restart(bed):
                         (["delete_member", "q", bed[sound].node], QUEUES)):
         shows(bed.ctl(sound, *words, code=69, **tool).text, "last copy in service", "retry_queue")
     shows(str(get(bed, sound, "health/checks/node-is-quorum-critical", code=503)), "last copy in service")
-    shows(bed.ctl(sound, "explain", "stop", bed[sound].node, code=None, tool="rabbitmq-diagnostics").text,
+    shows(bed.ctl(sound, "explain", "stop", bed[sound].node, code=None).text,
           "1 queues with 10 ready messages have their last running copy here")
     check("1 queue can lose none" in bed.ctl(sound, "cluster_status", code=None).text, "the tolerance")
     bed.ctl(first, "check_if_node_is_quorum_critical", **QUEUES)  # A restart repairs its copy.

@@ -14,6 +14,33 @@
 
 namespace warren::server {
 
+namespace {
+
+/// See membership::FailedCopies. Only its own node knows that damage has closed a copy.
+std::vector<membership::FailedCopy> failed_copies(const broker::QueueFaults& faults,
+                                                  const MetadataGroup& group,
+                                                  metadata::QueueUid uid) {
+  std::vector<membership::FailedCopy> failed;
+  const auto& notices = faults.announced();
+  for (auto at = notices.lower_bound({uid, 0});
+       at != notices.end() && (uid == 0 || at->first.first == uid); ++at)
+    failed.push_back({at->first.first, raft::NodeId(at->first.second)});
+  const auto& repair = group.repair().copies();
+  const auto add_if_closed = [&](metadata::QueueUid queue) {
+    if (const auto damage = repair.report(queue);
+        damage && damage->closed && queue != replica::kMetadataGroup)
+      failed.push_back({queue, group.self()});
+  };
+  if (uid != 0)
+    add_if_closed(uid);
+  else
+    std::ranges::for_each(repair.damaged(), add_if_closed);
+  std::ranges::sort(failed, {}, &membership::FailedCopy::queue);
+  return failed;
+}
+
+}  // namespace
+
 NodeCore::NodeCore(const Links& links, config::MemoryLimits memory, broker::BrokerOptions options,
                    balancing::RunInBackground run_planner)
     : links_(links) {
@@ -93,12 +120,7 @@ void NodeCore::assemble_group(const config::MemorySizes& sizes) {
   if (const auto& wanted = settings.queues.reconciliation; wanted.enabled && wanted.auto_remove)
     options.replace_after_ms = std::min<Millis>(options.replace_after_ms, wanted.interval_ms);
   options.failed_copies = [this](metadata::QueueUid uid) {
-    const auto& notices = broker().queues().faults().announced();
-    std::vector<membership::FailedCopy> failed;
-    for (auto at = notices.lower_bound({uid, 0});
-         at != notices.end() && (uid == 0 || at->first.first == uid); ++at)
-      failed.push_back({at->first.first, raft::NodeId(at->first.second)});
-    return failed;
+    return failed_copies(broker().queues().faults(), *group_, uid);
   };
   options.name_of = [this](raft::NodeId id) { return env_.member_name(id.value); };
   options.timeout_ms = settings.cluster.metadata_timeout_ms;
