@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "base/audit.h"
@@ -15,6 +16,11 @@ namespace warren::lifecycle {
 namespace json = boost::json;
 
 namespace {
+
+constexpr std::string_view kAdviceWithoutMembers =
+    "if those members are only down, start them. If all of them have been replaced by other hosts, "
+    "this node is no longer a member, and its data is untouched: stop it, move its data directory "
+    "aside, and let it join as a new node. 'rabbitmqctl force_boot' would found a second cluster";
 
 MemberExpiry::View expiry_view(const Host& host, const PeerStatus& status,
                                const DiscoveryWatch& watch) {
@@ -119,8 +125,10 @@ void Lifecycle::check_then_dial(Completion done, int attempts) {
             done(joined);
           });
         if (!known && known.error().code == Errc::unsupported) return done(known.error());
-        if (!known)
+        if (!known) {
           env_.say("starts without confirmation of its membership: " + known.error().text);
+          env_.say(std::string(kAdviceWithoutMembers));
+        }
         host_.set_peers(env_.state().members);
         done({});
       });

@@ -3,13 +3,15 @@
 import re
 
 from harness import TOP, case, check, eq, shows, until
+from test_boot import DISCOVERY, DNS
 from test_discovery_program import install
 from test_timeline import kinds
 from test_two_nodes import QUORUM
 from traffic import PERSISTENT, Publisher, drained, nothing_lost
 
 MANUAL = (TOP / "docs/operate/replacing-hosts.md").read_text()
-CONF = re.search(r"```ini\n(.*?)```", MANUAL, re.S)[1].replace("interval = 10", "interval = 1") + """
+CLEANUP = re.search(r"```ini\n(.*?)```", MANUAL, re.S)[1].replace("interval = 10", "interval = 1")
+CONF = CLEANUP + """
 cluster_formation.peer_discovery_backend = program
 cluster_formation.program.command = sh /var/lib/rabbitmq/list-peers
 cluster_formation.target_cluster_size_hint = 3
@@ -109,3 +111,40 @@ def test_a_member_stays_until_it_has_vanished_and_no_queue_needs_it(bed):
     bed.ctl("n3", "force_boot")
     bed.start("n3")
     bed.until_running(("n1", "n3"), ("n1", "n2", "n3"))
+
+
+def publish_records(bed, names):
+    """Rewrites /etc/hosts, in which the seed name then has the addresses of `names`."""
+    lines = ["127.0.0.1 localhost", *(f"{host.address} {host.name}" for host in bed),
+             *(f"{bed[name].address} rabbits" for name in names)]
+    for name in {"n1", "n2", *names}:
+        bed.shell(name, "printf '%s\\n' " + " ".join(f"'{line}'" for line in lines) + " > /etc/hosts")
+
+
+@case(weight=15, **{**FRESH, "conf": CLEANUP + DNS})
+def test_a_member_is_removed_when_its_dns_record_is_gone(bed):
+    publish_records(bed, ["n1", "n2", "n3"])
+    bed.start("n1", "n2", "n3")
+    bed.await_votes("n1", "n2", "n3")
+    bed["n3"].kill()
+    for names, reason in (([], "rabbits"), (["n1"], "omits rabbit@n2, which runs")):
+        publish_records(bed, names)
+        await_finding(bed, "n1", "cannot tell which nodes have vanished: .*" + reason)
+    eq(bed.members("n1"), {"n1", "n2", "n3"})
+    publish_records(bed, ["n1", "n2"])
+    bed.until_members(("n1", "n2"), ("n1", "n2"))
+
+
+@case(4, weight=15, **{**FRESH, "conf": CLEANUP + DISCOVERY})
+def test_a_member_outside_the_configured_list_is_removed_and_gets_advice_without_its_peers(bed):
+    bed.start("n1", "n2", "n3")
+    bed.await_votes("n1", "n2", "n3")
+    bed.start("n4")
+    bed.until_members(("n1",), ("n1", "n2", "n3", "n4"))
+    bed["n4"].kill()
+    bed.until_members(("n1", "n2"), ("n1", "n2", "n3"))
+
+    for name in ("n1", "n2", "n3"):
+        bed[name].kill()
+    bed.start("n4", wait=False)
+    bed.await_log("n4", "If all of them have been replaced", "move its data directory aside")
