@@ -321,6 +321,7 @@ TEST_F(QueueDeadLetters, ATransientQueueRepeatsALetterWithItsNumber) {
   advance(1'000);
   EXPECT_EQ(host_.last_number, first);
   answer(true);
+  queue_->pump();  // A number ends in the turn after its removal.
   EXPECT_FALSE(outbox_of(*queue_)->numbers().is_open(first));
   EXPECT_EQ(unacked(), 0U);
 }
