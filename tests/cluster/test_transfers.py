@@ -146,6 +146,20 @@ def test_refused_publishes_become_dead_letters_once_through_a_killed_leader(bed)
     all_arrive_once(bed, count=COUNT // 2)
 
 
+@case(weight=10, oracle=False)
+def test_all_refused_publishes_wait_for_their_dead_letter_queue(bed):
+    count = 17_000  # more than may be under way
+    publisher = declare(bed, "n1", "source", {
+        **dead_letters_to("target"), "x-dead-letter-strategy": "at-least-once", "x-max-length": 0,
+        "x-overflow": "reject-publish-dlx"})
+    bed.await_copies("n1")
+    for body in numbers(count):
+        publisher.publish("", "source", body, PERSISTENT)
+    await_lengths(bed, "n1", source=count)
+    declare(bed, "n1", "target")
+    await_lengths(bed, "n1", source=0, target=count)
+
+
 @case(count=1, weight=1, oracle=False)
 def test_dead_letters_arrive_in_the_order_of_their_rejections(bed):
     declare(bed, "n1", "target")

@@ -241,9 +241,7 @@ Millis DeadLetterSender::next_retry() const {
 /// record would make the queue take its repetition for a duplicate.
 bool DeadLetterSender::bury_refused(PublishBatch& batch, std::span<const RecordRef> records) {
   const bool has_heirs = state_.leads && state_.ledger.log()->has_other_members();
-  if (has_heirs && !scan_records(*batch.block, records).source &&
-      letters().excess.count + records.size() <= kMostUnderWay)
-    return false;
+  if (has_heirs && !scan_records(*batch.block, records).source) return false;
   if (has_heirs && !state_.ledger.may_leave()) return true;
   state_.counters().dead_lettered[DeathReason::maxlen] += records.size();
   for (const RecordRef& record : records)
