@@ -5,6 +5,7 @@
 
 #include "cluster/replica/reads/entry_loader.h"
 #include "node/queues/logs/copy_machine.h"
+#include "node/queues/stream/kept_references.h"
 
 namespace warren::broker {
 
@@ -90,7 +91,7 @@ class StreamContents final : public ContentsSource {
           end < index_->next() ? std::min(offset.value, end - 2) : offset.value;
     if (end == index_->next())
       for (const auto& [reference, id] : index_->sequences().all())
-        facts.sequences[reference] = id.value;
+        if (reference != kKeepingReference) facts.sequences[reference] = id.value;
     return facts.offsets.empty() && facts.sequences.empty() ? std::string() : encode_facts(facts);
   }
 

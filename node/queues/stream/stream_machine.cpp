@@ -4,6 +4,7 @@
 
 #include "node/queues/stream/entry_pack.h"
 #include "node/queues/stream/follow_index.h"
+#include "node/queues/stream/kept_references.h"
 #include "node/queues/stream/offset_origin.h"
 
 namespace warren::broker {
@@ -24,7 +25,9 @@ void StreamMachine::apply(const replica::Command& command) {
   const StreamRecord kind = stream_record(record);
   if (kind == StreamRecord::cut) {
     const auto first = decode_cut(record);
-    return first ? index_->cut(*first) : unreadable_(first.error());
+    if (!first) return unreadable_(first.error());
+    index_->cut(*first);
+    return forget_references_without_messages(*index_);
   }
   if (kind == StreamRecord::release) {
     const auto through = decode_release(record);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/stream/kept_references.h"
 #include "node/queues/stream/stream_requests.h"
 
 namespace warren::broker {
@@ -49,6 +50,7 @@ void StreamQueries::answer(const StreamIndex& index, LogIndex committed, Positio
       facts.offsets = numbers_asked(index.offsets(), *query.reference);
       facts.offset_arrived_ms = index.offsets().changed_ms(*query.reference);
       facts.sequences = numbers_asked(index.sequences(), *query.reference);
+      facts.sequences.erase(std::string(kKeepingReference));
       facts.fence_ms = index.fences().find(*query.reference).value_or(0);
       // The fence of a clock that was ahead must age too, or it would stop every later publisher.
       const auto least_age = static_cast<std::uint64_t>(steady_ms - fenced_at_);

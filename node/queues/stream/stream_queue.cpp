@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/queues/queue/ledger.h"
+#include "node/queues/stream/kept_references.h"
 #include "node/queues/stream/offset_origin.h"
 
 namespace warren::broker {
@@ -101,6 +102,9 @@ bool StreamQueue::would_drop_live(const PublishBatch& batch,
 void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records) {
   const bool to_outbox = follows();
   const MessageView head(batch.block->data() + records.front().offset);
+  if (head.has_native() && needs_keeping_record(*index_, last_ - std::min(last_, durable_)) &&
+      host_.has_lasting_transfers())
+    last_ = log_.append(keeping_record(), {}, {});
   auto own = taken_.packs.admit(head, *index_, next_, host_.wall_ms());
   if (own && own->refused) {
     if (batch.origin.sequence != 0) taken_.producers.refused(batch.origin);

@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "node/queues/stream/kept_references.h"
 
 namespace warren::broker {
 
 namespace {
 constexpr std::uint8_t kTrackedRowVersion = 1;
+constexpr char kSequenceRows = 'w';
 constexpr std::ptrdiff_t kDroppedAtOnce = 100;
 }  // namespace
 
@@ -22,7 +24,9 @@ std::size_t TrackedNumbers::set(std::string_view reference, std::optional<std::u
     return 0;
   }
   if (!value) return 0;
-  const bool full = all_.size() >= kMost;
+  const bool keeps_all =
+      prefix_ == kSequenceRows && (reference == kKeepingReference || find(kKeepingReference));
+  const bool full = all_.size() >= kMost && !keeps_all;
   if (full) {
     // Many go at once, so that the search is rare.
     std::vector<All::iterator> by_age;

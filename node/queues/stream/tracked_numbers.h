@@ -15,7 +15,8 @@
 
 namespace warren::broker {
 
-/// Retention removes nothing here. Beyond kMost references, those written longest ago are dropped.
+/// Beyond kMost references, those written longest ago are dropped, unless kept_references.h
+/// applies.
 class TrackedNumbers {
  public:
   static constexpr std::size_t kMost = 10'000;

@@ -459,6 +459,28 @@ TEST_F(StreamAccess, TrackingOutlivesRetentionAndACheckpoint) {
   EXPECT_EQ(restored.sequences().find("p"), 41U);
 }
 
+TEST_F(StreamAccess, APublisherReferenceLastsAsLongAsItsMessages) {
+  constexpr std::size_t kReferences = TrackedNumbers::kMost + 200;
+  settings({-1, -1, 100'000});
+  StreamHandle handle(link());
+  for (std::size_t n = 0; n < kReferences; ++n) {
+    send(handle, std::to_string(n), {1});
+    if (n % 50 == 0) settle_all();
+  }
+  settle_all();
+  send("0", {1});
+  EXPECT_EQ(machine_.index()->messages(), kReferences) << "the repetition is left out";
+  EXPECT_EQ(facts("").sequences.size(), kReferences);
+
+  settings({-1, 0, 100'000});
+  settle_all();
+  const std::uint64_t left = machine_.index()->messages();
+  ASSERT_LT(left, kReferences);
+  EXPECT_EQ(facts("").sequences.size(), left);
+  send(std::to_string(kReferences - left), {1});
+  EXPECT_EQ(machine_.index()->next(), kReferences + 1);
+}
+
 TEST(TrackedNumbersBound, TheReferencesWrittenLongestAgoAreDropped) {
   TrackedNumbers numbers('o');
   for (std::uint64_t n = 0; n < TrackedNumbers::kMost; ++n) numbers.set(std::to_string(n), n, n);
