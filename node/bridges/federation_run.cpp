@@ -82,8 +82,7 @@ void FederationRun::tick() {
 
 void FederationRun::restart() {
   if (!link_ || phase_ != Phase::started) return;
-  link_->stop();
-  link_->start(now());
+  link_->finish(false, now());  // finished() starts it again.
   links_.flush();
 }
 
@@ -103,6 +102,7 @@ void FederationRun::connect(federation::End end, const shovel::Uri& uri) {
 }
 
 void FederationRun::finished(const std::string& problem) {
+  if (phase_ == Phase::started) return link_->start(now());
   phase_ = Phase::over;
   if (!problem.empty())
     shared_.broker.log().warning(LogArea::general,

@@ -202,7 +202,8 @@ void BasicLink::finish(bool clean_up, Millis now) {
   if (phase_ == Phase::cleaning) return;
   cleans_up_ = clean_up && has_resources();
   if (is_ending()) return;
-  phase_ == Phase::running ? begin_drain(now) : on_both_closed();
+  // An exchange link consumes while it still prepares.
+  phase_ == Phase::running || consuming() ? begin_drain(now) : on_both_closed();
 }
 
 void BasicLink::on_both_closed() {
@@ -217,6 +218,7 @@ void BasicLink::on_both_closed() {
 // ---- the status ---------------------------------------------------------------------------------
 
 void BasicLink::run(std::string warning) {
+  if (is_ending()) return;
   phase_ = Phase::running;
   accepted_at_ = now_;
   enter(LinkStatus::State::running, {}, std::move(warning));
