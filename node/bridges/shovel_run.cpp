@@ -106,6 +106,7 @@ void ShovelRun::connect(End end, const shovel::Uri& uri) {
   const std::string name =
       fmt::format("shovel '{}' in vhost '{}' ({})", parameter_.name, parameter_.vhost,
                   end == End::source ? "source" : "destination");
+  tried_destination_ = own_destination();
   links_.connect(*shovel_, end, uri, name);
 }
 
@@ -118,9 +119,8 @@ bool ShovelRun::can_commit_moves(const std::string& queue) const {
   const metadata::QueueDef* source = catalogue.find_queue(from.vhost, queue);
   if (source == nullptr || !broker::AtomicCommit::takes_part(*source) || source->auto_delete)
     return false;
-  const auto& name = shovel_->definition().destination.queue;
-  if (!name) return true;
-  const metadata::QueueDef* target = catalogue.find_queue(to.vhost, *name);
+  if (!shovel_->definition().destination.queue) return true;
+  const metadata::QueueDef* target = catalogue.find_queue(own_destination());
   return target != nullptr && broker::AtomicCommit::can_receive(shared_.broker.queues(), *target);
 }
 
@@ -162,6 +162,23 @@ void ShovelRun::store_place(bool at_once) {
     place_.store(reached, at_once);
 }
 
+metadata::QueueUid ShovelRun::own_destination() const {
+  const shovel::Uri& to = shovel_->uri_of(End::destination);
+  const auto& name = shovel_->definition().destination.queue;
+  const metadata::QueueDef* queue =
+      to.is_here() && name ? shared_.broker.catalogue().find_queue(to.vhost, *name) : nullptr;
+  return queue != nullptr ? queue->uid : 0;
+}
+
+/// A shovel that has lost its destination does not wait for `reconnect-delay` once that is back.
+void ShovelRun::resume_for_new_destination() {
+  const metadata::QueueUid destination = own_destination();
+  if (destination == 0 || on_drained_) return;
+  const bool is_waiting =
+      shovel_->status().state == State::terminated && shovel_->definition().reconnect_delay_s != 0;
+  if (is_waiting && std::exchange(tried_destination_, destination) != destination) restart();
+}
+
 void ShovelRun::look_at_unconfirmed_moves() {
   if (!shovel_->has_unconfirmed_moves() || looks_at_source_) return;
   const metadata::QueueDef* def = own_source(shovel_->source_queue());
@@ -182,6 +199,7 @@ void ShovelRun::tick() {
   links_.tick(*shovel_);
   if (!on_drained_) store_place(false);
   look_at_unconfirmed_moves();
+  resume_for_new_destination();
   if (finished_ && shared_.loop.running_ms() - finished_at_ > kAskAgain) finished();
 }
 

@@ -55,6 +55,9 @@ class ShovelRun final : private shovel::ShovelHost {
   }
   /// Null unless the source is a queue of this cluster.
   const metadata::QueueDef* own_source(const std::string& queue) const;
+  /// 0 unless the destination is a queue of this cluster, and exists.
+  metadata::QueueUid own_destination() const;
+  void resume_for_new_destination();
   void look_at_unconfirmed_moves();
   void tell() const;
 
@@ -69,6 +72,7 @@ class ShovelRun final : private shovel::ShovelHost {
   /// Shared with the destination's session, which may outlive the connection.
   std::shared_ptr<shovel::MoveOutcome> move_outcome_;
   std::int64_t changed_s_;
+  metadata::QueueUid tried_destination_{0};  ///< own_destination() at the last attempt
   bool finished_{false}, looks_at_source_{false};
   Millis finished_at_{0};
   std::shared_ptr<char> alive_{std::make_shared<char>()};

@@ -3,7 +3,7 @@
 import json
 
 from harness import case, eq, until
-from jobs import ONE_COPY, PLUGINS, await_lengths, declare, each_once, fill, numbers, ready, wire
+from jobs import ONE_COPY, PLUGINS, await_lengths, column, declare, each_once, fill, numbers, ready, wire
 from test_backup import backup
 from test_http import ask
 from test_shovels import runner
@@ -91,6 +91,19 @@ def test_a_shovel_continues_in_its_stream_after_a_switchover(bed):
     eq(append_last(bed, "s1"), numbers(5))
 
 
+@case(1, weight=3, oracle=False)
+def test_a_shovel_resumes_without_its_delay_when_its_destination_is_declared_again(bed):
+    def await_state(state):
+        until(lambda: [row["state"] for row in bed.rows("n1", "shovel_status")] == [state], state)
+    define(bed, **{"src-queue": "jobs", "src-consumer-args": {}, "reconnect-delay": 3_600})
+    await_state("running")
+    bed.ctl("n1", "delete_queue", "work")
+    fill(bed, "n1", "jobs", 5)
+    await_state("terminated")
+    declare(bed, "n1", "work")
+    await_lengths(bed, "n1", jobs=0, work=5)
+
+
 def federate(bed, *queues):
     """Federates the exchange `down` with the exchange `up` of the same virtual host."""
     channel = wire(bed, "n1")
@@ -129,3 +142,21 @@ def test_a_federated_message_arrives_once_in_a_queue_that_loses_its_answer(bed):
     until(lambda: link()["pending"] == 0, "all messages are confirmed")
     for queue in ("healthy", "away"):
         each_once(bed.drain(here, queue), numbers(count), queue)
+
+
+@case(1, env=PLUGINS, weight=6, oracle=False)
+def test_a_restarted_federation_link_repeats_nothing(bed):
+    count = 5_000
+    watcher = declare(bed, "n1", "work")
+    federate(bed, "work")
+    (link,) = ask(bed, "n1", "GET", "federation-links").json
+    restart = f"federation-links/vhost/%2F/{link['id']}/{link['node']}/restart"
+    publisher = wire(bed, "n1")
+    for body in numbers(count):
+        publisher.publish("up", "", body, {"delivery_mode": 2})
+    while ready(watcher, "work") < count:
+        before = ready(watcher, "work")
+        ask(bed, "n1", "DELETE", restart, code=204)
+        until(lambda: ready(watcher, "work") >= min(before + 500, count), "further messages", pause=0.001)
+    until(lambda: sum(column(bed, "n1", "messages").values()) == ready(watcher, "work"), "an empty upstream")
+    eq(ready(watcher, "work"), count)
