@@ -38,14 +38,34 @@ void DiscoveryWatch::tick() {
   for (const auto& [id, member] : app->catalogue().members())
     if (const raft::NodeId node(id); node != app->self() && !app->answers(node))
       unreachable.insert(id);
-  if (unreachable.empty()) return app_stopped();
+  follow_members(*app);
+  if (unreachable.empty()) failure_.clear();
   std::erase_if(omitted_, [&](const auto& entry) { return !unreachable.contains(entry.first); });
   if (round_) std::erase_if(*round_, [&](std::uint64_t id) { return !unreachable.contains(id); });
   for (auto& [id, omitted] : omitted_) {
     if (!omitted.obstacle.empty()) examine(id, omitted);
     if (omitted.has_vanished()) report(*app->catalogue().find_member(id), omitted);
   }
-  if (!round_ && host_.now() >= ask_at_) begin_round(std::move(unreachable));
+  const bool has_question =
+      !unreachable.empty() ||
+      std::ranges::any_of(was_named_, [](const auto& entry) { return !entry.second; });
+  if (has_question && !round_ && host_.now() >= ask_at_) begin_round(std::move(unreachable));
+}
+
+/// A node has an opinion only on a member that was named, so each opinion passes that knowledge on
+/// to the nodes that have joined or restarted since.
+void DiscoveryWatch::follow_members(const Member& app) {
+  const auto& members = app.catalogue().members();
+  std::erase_if(was_named_, [&](const auto& entry) { return !members.contains(entry.first); });
+  for (const auto& [id, member] : members)
+    if (was_named_.try_emplace(id, false).second && omitted_.empty()) ask_at_ = 0;
+  for (const auto& [other, unused] : members) {
+    const membership::NodeBrief* brief = peers_.last_brief(other);
+    if (brief == nullptr) continue;
+    for (const auto& [node_id, obstacle] : brief->vanished)
+      for (const auto& [id, member] : members)
+        if (membership::to_hex(member.node_id) == node_id) was_named_[id] = true;
+  }
 }
 
 void DiscoveryWatch::app_stopped() {
@@ -68,14 +88,17 @@ void DiscoveryWatch::take_list(const Result<std::vector<std::string>>& names) {
   const Member* app = host_.serving_member();
   if (app == nullptr) return app_stopped();
   ask_at_ = host_.now() + host_.options().cleanup_interval_ms;
+  for (const auto& [id, member] : app->catalogue().members())
+    if (names && std::ranges::count(*names, member.name) != 0) was_named_[id] = true;
+  if (round_->empty()) return end_round({});
   const std::string flaw = flaw_of_list(names, *app);
   if (std::exchange(failure_, flaw) != flaw && !flaw.empty())
     host_.env().warn("peer discovery cannot tell which nodes have vanished: " + flaw);
   std::vector<std::string> missing;
   for (const std::uint64_t id : std::exchange(*round_, {})) {
     const metadata::MemberDef* member = app->catalogue().find_member(id);
-    if (!flaw.empty() || member == nullptr || std::ranges::count(*names, member->name) != 0)
-      continue;
+    if (!flaw.empty() || member == nullptr || !was_named_[id]) continue;
+    if (std::ranges::count(*names, member->name) != 0) continue;
     round_->insert(id);
     missing.push_back(member->name);
   }

@@ -49,6 +49,7 @@ class DiscoveryWatch {
     bool has_vanished() const { return answers >= 2; }
   };
 
+  void follow_members(const Member& app);
   void begin_round(Round unreachable);
   void take_list(const Result<std::vector<std::string>>& names);
   void end_round(const Host::Answers& briefs);
@@ -60,6 +61,8 @@ class DiscoveryWatch {
 
   Host& host_;
   const PeerStatus& peers_;
+  /// Whether discovery is known to have named a member. Only such a member can vanish.
+  std::map<std::uint64_t, bool> was_named_;
   std::map<std::uint64_t, Omitted> omitted_;  ///< by member
   std::shared_ptr<Round> round_;              ///< set while answers are awaited
   std::string failure_;                       ///< of the last round

@@ -113,6 +113,19 @@ TEST(ReplacedHostsTest, FailedEmptyPartialAndDisputedAnswersRemoveNobody) {
   });
 }
 
+TEST(ReplacedHostsTest, AMemberThatDiscoveryHasNeverNamedStays) {
+  sites::run_seeds(1, 20, [](World& world, std::uint64_t) {
+    ScalingGroup group(world, 3, 1);
+    Machine& unlisted = group.machine(3);
+    group.list_members = [&](const Machine&) { return group.names_without({&unlisted}); };
+    group.launch();
+    group.admin.await_whole(group.machines());
+    unlisted.kill(true);
+    group.run_for(kManyCleanupsMs);
+    EXPECT_TRUE(group.is_member(unlisted, group.machine(0)));
+  });
+}
+
 TEST(ReplacedHostsTest, AMemberWithAnOnlyCopyStaysButDoesNotCostTheMajority) {
   sites::run_seeds(1, 20, [](World& world, std::uint64_t) {
     ScalingGroup group(world, 3, 1);
