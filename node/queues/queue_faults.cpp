@@ -4,6 +4,13 @@
 
 namespace warren::broker {
 
+namespace {
+
+/// A notice without a time stands for a copy that damage has closed. No retry can help that copy.
+bool is_about_damage(const FaultNotice& notice) { return notice.wall_ms == 0; }
+
+}  // namespace
+
 // ---- faults of this node ------------------------------------------------------------------------
 
 void QueueFaults::report(metadata::QueueUid uid, const std::string& cause) {
@@ -104,7 +111,6 @@ void QueueFaults::review(metadata::QueueUid uid) {
 }
 
 void QueueFaults::announce(metadata::QueueUid uid, const FaultNotice& notice) {
-  pipe::FaultNotices(links_.pipes).tell(uid, notice);
   on_notice(links_.self, uid, notice);
 }
 
@@ -129,7 +135,8 @@ std::vector<std::pair<pipe::MemberId, FaultNotice>> QueueFaults::of(metadata::Qu
     faults.emplace_back(links_.self, found->second.notice);
   for (auto at = announced_.lower_bound({uid, 0}); at != announced_.end() && at->first.first == uid;
        ++at)
-    if (at->first.second != links_.self) faults.emplace_back(at->first.second, at->second);
+    if (at->first.second != links_.self && !is_about_damage(at->second))
+      faults.emplace_back(at->first.second, at->second);
   return faults;
 }
 
@@ -142,6 +149,7 @@ std::optional<pipe::MemberId> QueueFaults::halted_at(metadata::QueueUid uid) con
 
 void QueueFaults::on_notice(pipe::MemberId member, metadata::QueueUid uid,
                             const FaultNotice& notice) {
+  if (member == links_.self) pipe::FaultNotices(links_.pipes).tell(uid, notice);
   if (notice.state == FaultState::cleared)
     announced_.erase({uid, member});
   else
@@ -167,6 +175,9 @@ void QueueFaults::update_endpoint(metadata::QueueUid uid) {
 void QueueFaults::on_session_changed(pipe::MemberId member) {
   for (const auto& [uid, fault] : own_)
     pipe::FaultNotices(links_.pipes).tell(uid, fault.notice, member);
+  for (const auto& [key, notice] : announced_)
+    if (key.second == links_.self && !own_.contains(key.first))
+      pipe::FaultNotices(links_.pipes).tell(key.first, notice, member);
 }
 
 void QueueFaults::on_session_lost(pipe::MemberId member) {

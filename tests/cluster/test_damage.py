@@ -53,6 +53,11 @@ def state(bed, queue: str) -> str:
     return next(row["state"] for row in rows if row["name"] == queue)
 
 
+def has_last_copy(bed, name: str) -> bool:
+    return "last copy in service" in bed.ctl(name, "check_if_node_is_quorum_critical",
+                                             tool="rabbitmq-queues", code=None).text
+
+
 def go_on_without(bed, queue: str) -> dict:
     row, = bed.rows("n1", "repair_queue", queue, options=("--dry-run",))
     shows(bed.ctl("n1", "repair_queue", queue, code=69).text, "--dry-run")
@@ -91,8 +96,10 @@ def test_a_queue_goes_on_although_its_newest_copy_is_out_of_service(bed):
     bed.start("n1", "n2")
     until(lambda: "copy on rabbit@n1" in bed.ctl("n2", "repair_queue", "q", "--dry-run", code=None).text,
           "the copy has given up its repair", 30)
+    until(lambda: has_last_copy(bed, "n2"), "n2 knows that the other copy is closed")
     go_on_without(bed, "q")
     bed.await_complete("n1", "n2")
+    until(lambda: not has_last_copy(bed, "n2"), "n2 knows that the other copy is back")
     until(lambda: bed.ctl("n1", "transfer_leadership", "q", "rabbit@n2", tool="rabbitmq-queues",
                           code=None).returncode == 0, "n2 leads")
     check(bed.drain("n2", "q") == bodies("q"), "confirmed messages are missing or changed")

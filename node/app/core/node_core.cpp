@@ -16,27 +16,32 @@ namespace warren::server {
 
 namespace {
 
-/// See membership::FailedCopies. Only its own node knows that damage has closed a copy.
+/// See membership::FailedCopies.
 std::vector<membership::FailedCopy> failed_copies(const broker::QueueFaults& faults,
-                                                  const MetadataGroup& group,
                                                   metadata::QueueUid uid) {
   std::vector<membership::FailedCopy> failed;
   const auto& notices = faults.announced();
   for (auto at = notices.lower_bound({uid, 0});
        at != notices.end() && (uid == 0 || at->first.first == uid); ++at)
     failed.push_back({at->first.first, raft::NodeId(at->first.second)});
-  const auto& repair = group.repair().copies();
-  const auto add_if_closed = [&](metadata::QueueUid queue) {
-    if (const auto damage = repair.report(queue);
-        damage && damage->closed && queue != replica::kMetadataGroup)
-      failed.push_back({queue, group.self()});
-  };
-  if (uid != 0)
-    add_if_closed(uid);
-  else
-    std::ranges::for_each(repair.damaged(), add_if_closed);
-  std::ranges::sort(failed, {}, &membership::FailedCopy::queue);
   return failed;
+}
+
+/// Only its own node sees that damage has closed a copy, so that node tells the others.
+void announce_closed_copies(broker::QueueFaults& faults, const MetadataGroup& group) {
+  const auto& repair = group.repair().copies();
+  const std::uint64_t self = group.self().value;
+  std::vector<metadata::QueueUid> uids = repair.damaged();
+  for (const auto& [key, notice] : faults.announced())
+    if (key.second == self) uids.push_back(key.first);
+  for (const metadata::QueueUid uid : uids) {
+    if (uid == replica::kMetadataGroup || faults.own().contains(uid)) continue;
+    const bool is_closed = repair.closed(uid) != nullptr;
+    if (is_closed == faults.announced().contains({uid, self})) continue;
+    broker::FaultNotice notice;
+    if (is_closed) notice = {broker::FaultState::copy_failed, 0, 0, "the copy is damaged"};
+    faults.on_notice(self, uid, notice);
+  }
 }
 
 }  // namespace
@@ -120,7 +125,7 @@ void NodeCore::assemble_group(const config::MemorySizes& sizes) {
   if (const auto& wanted = settings.queues.reconciliation; wanted.enabled && wanted.auto_remove)
     options.replace_after_ms = std::min<Millis>(options.replace_after_ms, wanted.interval_ms);
   options.failed_copies = [this](metadata::QueueUid uid) {
-    return failed_copies(broker().queues().faults(), *group_, uid);
+    return failed_copies(broker().queues().faults(), uid);
   };
   options.name_of = [this](raft::NodeId id) { return env_.member_name(id.value); };
   options.timeout_ms = settings.cluster.metadata_timeout_ms;
@@ -234,6 +239,7 @@ void NodeCore::tick() {
   links_.shell.on_tick();
   stack_.tick();
   group_->repair().tick();
+  announce_closed_copies(broker().queues().faults(), *group_);
   if (!is_stopping()) balancing_->tick();
   maintenance_->tick();
   if (is_stopping()) stop_.after_tick();
