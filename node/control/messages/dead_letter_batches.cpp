@@ -171,8 +171,8 @@ class LetterSending final : public LetterWork {
     unconfirmed_.emplace(at_, nullptr);
     const auto done = [this, self = shared_from_this(), index = at_,
                        uid = target.def().uid](Arrival arrival) { settle(index, uid, arrival); };
-    auto batch =
-        send_taken(*this, queue_.lock(), holder_, target, {{position(), std::move(record)}}, done);
+    auto batch = send_taken(*this, queue_.lock(), holder_, target,
+                            {{position(), std::move(record)}}, done, true);
     if (const auto open = unconfirmed_.find(at_); open != unconfirmed_.end())
       open->second = std::move(batch);
   }

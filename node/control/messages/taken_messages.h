@@ -25,6 +25,6 @@ bool moves_atomically(broker::Broker& broker, const metadata::QueueDef& source,
 broker::PublishBatchRef send_taken(WorkShell& shell, const std::shared_ptr<broker::Queue>& source,
                                    broker::HolderId holder, broker::QueueEndpoint& target,
                                    std::vector<TakenMessage> messages, ArrivalCheck::Done done,
-                                   bool forbids_drops = false);
+                                   bool forbids_drops);
 
 }  // namespace warren::server
