@@ -1,5 +1,7 @@
 """Held queues in each protocol. The limit of a virtual host holds them, since it needs no full disc."""
 
+import time
+
 import amqp10_wire
 import stomp_wire
 import stream_wire
@@ -248,29 +250,39 @@ def pause_stream(site):
     return client
 
 
-def leaves_while_it_is_not_read(env, pause):
+def leave_while_not_read(env, pause):
     site = Tenant(env)
     site.hold()
     client = pause(site)
     site.until_a_publisher_waits()
     client.shut()
-    until(lambda: not held_queues(site), "the node notices that the client has left")
+    return site
+
+
+def leaves_its_message_behind(env, pause):
+    site = leave_while_not_read(env, pause)
+    time.sleep(2)  # The node looks at the socket twice a second.
     eq(count(site.ch, "q"), 1)
+    site.release()
+    until_count(site.ch, "q", 2)
+    until(lambda: len(site.get(f"vhosts/{site.vhost}/connections")) == 1, "the end of the connection")
 
 
 @case(table={"amqp091": pause_amqp091, "amqp10": pause_amqp10}, **OURS)
-def test_a_held_amqp_client_that_leaves_is_noticed(env, pause):
-    leaves_while_it_is_not_read(env, pause)
+def test_the_message_of_a_held_amqp_client_that_leaves_arrives_after_the_hold(env, pause):
+    leaves_its_message_behind(env, pause)
 
 
 @case("stomp", **OURS)
-def test_a_held_stomp_client_that_leaves_is_noticed(env):
-    leaves_while_it_is_not_read(env, pause_stomp)
+def test_the_message_of_a_held_stomp_client_that_leaves_arrives_after_the_hold(env):
+    leaves_its_message_behind(env, pause_stomp)
 
 
 @case("stream", **OURS)
 def test_a_held_stream_client_that_leaves_is_noticed(env):
-    leaves_while_it_is_not_read(env, pause_stream)
+    site = leave_while_not_read(env, pause_stream)
+    until(lambda: not held_queues(site), "the node notices that the client has left")
+    eq(count(site.ch, "q"), 1)
 
 
 def shovel(site, source):

@@ -30,7 +30,7 @@ constexpr Debts::Kind kBlockedInputDebt{
     "bytes of input that an alarm, a held queue, a rate quota or an outage had blocked", 0};
 /// A request has a time limit of its own.
 constexpr Debts::Kind kKeptInputDebt{
-    "bytes of input that waited for an alarm, a quota or an outage", Debts::kEndless};
+    "bytes of input that waited for an alarm, a held queue, a quota or an outage", Debts::kEndless};
 
 /// Input that is stuck at this many ticks in a row has waited for 0.5 to 1 s.
 constexpr std::uint8_t kLateInputTicks = 2;
@@ -130,12 +130,12 @@ bool SessionDebts::is_running() const {
   return !client_.over() && client_.info().state == ClientState::running;
 }
 
-/// A held queue may stay held for hours, and part of a large body would keep its memory.
 SessionDebts::Obstacle SessionDebts::obstacle() const {
   const WaitReason reason = wait_reason_of(client_);
-  if (client_.is_input_void() || reason == WaitReason::held_queue) return Obstacle::blocked;
+  if (client_.is_input_void()) return Obstacle::blocked;
   const bool stays = state_->place != nullptr;
   if (reason == WaitReason::alarm || reason == WaitReason::rate_quota ||
+      reason == WaitReason::held_queue ||
       client_.broker().clients().rooms().requests().has_request_of(client_.id()))
     return stays ? Obstacle::passing : Obstacle::blocked;
   if (reason == WaitReason::body_memory) return Obstacle::request;
@@ -153,7 +153,7 @@ void SessionDebts::count_consuming_channels(int change) {
 /// A consumer may be the single active one, whose queue must shrink before an alarm can end.
 bool SessionDebts::may_outstay_peer() {
   ClientTable& clients = client_.broker().clients();
-  bool is_needed = !is_running() || client_.hold.waits != 0 || consuming_channels_ != 0 ||
+  bool is_needed = !is_running() || client_.is_input_void() || consuming_channels_ != 0 ||
                    clients.has_exclusive_queues(client_.id());
   client_.each_channel([&is_needed](const ChannelInfo& channel) {
     is_needed |= channel.unacked != 0 || channel.acks_uncommitted != 0;
@@ -168,7 +168,7 @@ bool SessionDebts::may_outstay_peer() {
 
 bool SessionDebts::outstay_peer() {
   if (may_outstay_peer()) return true;
-  if (!is_running() || client_.hold.waits != 0 || client_.is_input_void()) return false;
+  if (!is_running() || client_.is_input_void()) return false;
   for (Holdings& holdings : holdings_) holdings.give_up();
   client_.broker().clients().delete_exclusive_queues(client_.id(), [] {});
   return may_outstay_peer();

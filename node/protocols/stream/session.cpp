@@ -452,8 +452,7 @@ void Session::tick() {
                 fmt::format("missed heartbeats from the client, timeout: {}s", heartbeat_s_));
   // A connection that is not read shows only by a failed write that its client has left. Its held
   // messages must not be stored then, because the next connection may use their ids for others.
-  const bool probes = state_ == State::running && paused() && output_.empty() &&
-                      (parts_->context.held_bytes() != 0 || hold.waits != 0);
+  const bool probes = state_ == State::running && paused() && output_.empty() && is_input_void();
   if (due == Due::heartbeat || probes) {
     output_.append(FrameWriter::command(Key::heartbeat).bytes());
     touch();
@@ -476,7 +475,9 @@ void Session::recheck() {
 std::size_t Session::waiting_input() const { return parts_ ? parts_->held.bytes() : 0; }
 
 /// The next connection may use the ids of held messages for others.
-bool Session::is_input_void() const { return parts_ && parts_->context.held_bytes() != 0; }
+bool Session::is_input_void() const {
+  return parts_ && (parts_->context.held_bytes() != 0 || hold.waits != 0);
+}
 
 broker::ClientInfo Session::info() const {
   broker::ClientInfo info;
