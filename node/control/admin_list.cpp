@@ -190,17 +190,20 @@ void delete_queue(AdminCall& call) {
     return call.sink->fail(Errc::not_found,
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
   const broker::DeleteIf condition{call.flag("if_unused"), call.flag("if_empty")};
+  const broker::QueueDebts& debts = call.broker().queue_deleter().debts();
   if (const auto* def = call.broker().catalogue().find_queue(call.vhost(), name);
-      call.flag("force") && !condition.any() && broker::has_lost_most_copies(call.broker(), *def))
+      call.flag("force") && !condition.any() && broker::has_unseen_copies(call.broker(), *def))
     return broker::force_deletions(call.broker(), call.sink->caller().for_events(),
-                                   {metadata::DeleteQueue{def->vhost, name, def->uid}},
+                                   {debts.deletion_of(*def, debts.may_remain(*def))},
                                    [sink = call.sink](const Result<void>& result) {
                                      if (!result) return sink->fail(result.error());
-                                     sink->done(json::object{{"messages", 0}});
+                                     sink->done(json::object{{"messages", nullptr}});
                                    });
+  const bool can_count = condition.any() || queue->reachable();
   broker::delete_queue_as(
       call.broker(), call.sink->caller().for_events(), queue, condition,
-      [sink = call.sink, &broker = call.broker(), queue](const broker::QueueDeletion& end) {
+      [sink = call.sink, &broker = call.broker(), queue,
+       can_count](const broker::QueueDeletion& end) {
         const auto& def = queue->def();
         switch (end.refused) {
           case broker::QueueError::none: break;
@@ -217,6 +220,7 @@ void delete_queue(AdminCall& call) {
           default: return sink->fail(Errc::unavailable, broker.home_down_text(def));
         }
         if (!end.result) return sink->fail(end.result.error());
+        if (!can_count && end.messages == 0) return sink->done(json::object{{"messages", nullptr}});
         sink->done(json::object{{"messages", end.messages}});
       });
 }

@@ -192,7 +192,7 @@ actions:
     result: '{node, age_ms, error, command, advice} of the last declaration of that queue that this node refused, or {}'
   delete_queue:
     arguments: '`name` `if_empty` `if_unused` `force`'
-    result: '{"messages": n}'
+    result: '{"messages": n}, or null for n if the queue could not be reached'
   close_connection:
     arguments: '`pid` `reason`'
     result: '- ; missing: -'

@@ -27,12 +27,14 @@ def test_a_queue_stays_while_the_node_with_its_only_copy_is_cut_off(bed):
 
 
 @case(weight=15, oracle=False, steady=False)
-def test_a_forced_deletion_needs_no_silent_node_and_leaves_no_remainder(bed):
+def test_a_forced_deletion_needs_no_silent_node_and_reports_no_count(bed):
     for name in ("first", "second"):
         bed.channel("n3").queue_declare(name, durable=True, arguments=ONE_COPY)
     bed.cut("n3")
     bed.ctl("n1", "delete_queue", "first", code=69)
-    bed.ctl("n1", "delete_queue", "first", "--force")
-    eq(names(bed), ["second"])
+    shows(bed.ctl("n1", "delete_queue", "first", "--force").text, "an unknown number of ready messages")
+    remainder, other = sorted(names(bed))
+    shows(remainder, r"amq\.deleted-\d+-first")
+    eq(other, "second")
     bed.ctl("n1", "delete_vhost", "/", "--force")
     eq(bed.rows("n1", "list_vhosts", "name"), [])

@@ -10,6 +10,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/bound.h"
 #include "cluster/metadata/remainder.h"
 #include "node/broker/attribution.h"
 #include "node/broker/broker.h"
@@ -21,6 +22,8 @@ namespace warren::broker {
 namespace {
 
 using Members = std::set<std::uint64_t>;
+
+constexpr Bound<std::size_t> kCheckedQueuesPerSlice{"queues checked for unseen copies", 256, 1};
 
 std::vector<std::uint64_t> holders_of(const metadata::QueueDef& queue) {
   if (!queue.moves()) return {queue.home};
@@ -81,7 +84,8 @@ Members members_concerned(const Broker& broker, const std::vector<metadata::Comm
   return members;
 }
 
-/// A node that has ended counts for neither side, because it may have handed its vote over.
+/// A node that has ended counts for neither side, because it may have handed its vote over. The
+/// catalogue does not say which copies vote, so a silent copy also needs a leader that answers.
 Result<void> check_copies(Broker& broker, const metadata::QueueDef& queue, const Members& unseen) {
   std::string nodes;
   int lead_of_unseen = 0;
@@ -91,7 +95,11 @@ Result<void> check_copies(Broker& broker, const metadata::QueueDef& queue, const
     if (unseen.contains(holder))
       nodes += fmt::format("{}'{}'", nodes.empty() ? "" : ", ", broker.env().member_name(holder));
   }
-  if (lead_of_unseen <= 0) return {};
+  const std::uint64_t leader = queue.moves() ? broker.queues().leader_of(queue.uid) : queue.home;
+  const bool is_leader_seen =
+      broker.queues().served(queue.uid) ||
+      (leader != 0 && !unseen.contains(leader) && !has_ended(broker, leader));
+  if (nodes.empty() || (lead_of_unseen <= 0 && is_leader_seen)) return {};
   return make_error(Errc::unavailable,
                     fmt::format("no answer from {}, which may still confirm messages for queue "
                                 "'{}' in vhost '{}'; wait, delete with the tool's --force, or use "
@@ -109,25 +117,44 @@ struct Proposal {
   std::size_t awaited{1};
   Millis since{broker.steady_ms()};
 
-  Result<void> check(const metadata::Command& command) const {
-    for (const metadata::QueueDef* queue : queues_at_risk(broker, command))
-      if (auto seen = check_copies(broker, *queue, unseen); !seen) return seen;
-    const auto* deletion = std::get_if<metadata::DeleteVhost>(&command);
-    if (const auto* vhost = deletion ? broker.catalogue().find_vhost(deletion->name) : nullptr)
-      for (const auto& [name, queue] : vhost->queues)
-        if (can_confirm_in_minority(broker, *queue))
-          if (auto seen = check_copies(broker, *queue, unseen); !seen) return seen;
-    return {};
+  Result<void> verdict{};
+  std::size_t scanned{0};               ///< the commands whose virtual hosts have been checked
+  std::optional<std::string> behind{};  ///< the last checked queue of the next one
+
+  /// Returns true if the queues of a virtual host have yet to be checked.
+  bool count_answer() {
+    const bool has_vhost = std::ranges::any_of(commands, deletes_vhost);
+    if (!done || (--awaited != 0 && has_vhost)) return false;
+    std::erase_if(unseen, [this](std::uint64_t member) { return has_ended(broker, member); });
+    verdict = {};
+    for (const metadata::Command& command : commands)
+      for (const metadata::QueueDef* queue : queues_at_risk(broker, command))
+        if (verdict) verdict = check_copies(broker, *queue, unseen);
+    if (has_vhost && !unseen.empty()) return true;
+    if (verdict || awaited == 0) decide();
+    return false;
   }
 
-  /// The queues of a virtual host are visited at most once, and only if a member is silent.
-  void count_answer() {
-    if (!done || (--awaited != 0 && std::ranges::any_of(commands, deletes_vhost))) return;
-    std::erase_if(unseen, [this](std::uint64_t member) { return has_ended(broker, member); });
-    Result<void> verdict;
-    for (const metadata::Command& command : commands)
-      if (verdict && !unseen.empty()) verdict = check(command);
-    if (!verdict && awaited != 0) return;
+  /// Checks one slice. Returns true if there are more.
+  bool check_vhosts() {
+    for (; verdict && scanned < commands.size(); ++scanned, behind.reset()) {
+      const auto* deletion = std::get_if<metadata::DeleteVhost>(&commands[scanned]);
+      const auto* vhost = deletion ? broker.catalogue().find_vhost(deletion->name) : nullptr;
+      if (vhost == nullptr) continue;
+      auto at = behind ? vhost->queues.upper_bound(*behind) : vhost->queues.begin();
+      for (std::size_t n = 0; verdict && at != vhost->queues.end(); ++n, ++at) {
+        if (n == kCheckedQueuesPerSlice) return true;
+        broker.work().budget().pay(kMicrosecondOfWork);
+        behind = at->first;
+        if (can_confirm_in_minority(broker, *at->second))
+          verdict = check_copies(broker, *at->second, unseen);
+      }
+    }
+    decide();
+    return false;
+  }
+
+  void decide() {
     if (verdict && has_gone_after_delay(requester, broker.steady_ms() - since))
       verdict = make_error(Errc::timeout, "the caller has left before the change was proposed");
     if (verdict)
@@ -146,6 +173,10 @@ void propose_unless_copies_are_unseen(Broker& broker, std::vector<metadata::Comm
     return broker.env().propose(std::move(commands), std::move(done), requester);
   const auto proposal = std::make_shared<Proposal>(
       Proposal{broker, std::move(commands), std::move(done), requester, concerned});
+  const auto count_answer = [proposal] {
+    if (proposal->count_answer())
+      proposal->broker.work().add([proposal] { return proposal->check_vhosts(); });
+  };
   for (const auto member : concerned) {
     if (!answers(broker, member)) continue;
     // An earlier release knows no ping, so only the failure detector can tell.
@@ -155,19 +186,19 @@ void propose_unless_copies_are_unseen(Broker& broker, std::vector<metadata::Comm
     }
     ++proposal->awaited;
     pipe::DebtQuestions(broker.pipes())
-        .ask(member, "", [proposal, member](std::optional<std::uint64_t> reply) {
+        .ask(member, "", [proposal, member, count_answer](std::optional<std::uint64_t> reply) {
           if (reply) proposal->unseen.erase(member);
-          proposal->count_answer();
+          count_answer();
         });
   }
-  proposal->count_answer();
+  count_answer();
 }
 
-bool has_lost_most_copies(Broker& broker, const metadata::QueueDef& queue) {
-  const auto holders = holders_of(queue);
-  const auto is_lost = [&broker](std::uint64_t member) { return !answers(broker, member); };
-  return queue.outlasts_clients() &&
-         2 * std::ranges::count_if(holders, is_lost) > std::ssize(holders);
+bool has_unseen_copies(Broker& broker, const metadata::QueueDef& queue) {
+  Members unseen;
+  for (const auto holder : holders_of(queue))
+    if (!answers(broker, holder)) unseen.insert(holder);
+  return can_confirm_in_minority(broker, queue) && !check_copies(broker, queue, unseen);
 }
 
 void force_deletions(Broker& broker, const Actor& actor, std::vector<metadata::Command> commands,

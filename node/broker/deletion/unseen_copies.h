@@ -18,10 +18,10 @@ void propose_unless_copies_are_unseen(Broker& broker, std::vector<metadata::Comm
                                       std::function<void(std::vector<Result<void>>)> done,
                                       const Requester& requester);
 
-/// Whether most copies of a durable queue are on nodes that are silent or have ended.
-bool has_lost_most_copies(Broker& broker, const metadata::QueueDef& queue);
+/// Whether the deletion of the queue would be refused now, because copies of it are silent.
+bool has_unseen_copies(Broker& broker, const metadata::QueueDef& queue);
 
-/// Proposes deletions in the actor's name, and waits neither for copies nor for dead letters.
+/// Proposes deletions in the actor's name, without that check.
 /// Protected queues and virtual hosts are still refused.
 void force_deletions(Broker& broker, const Actor& actor, std::vector<metadata::Command> commands,
                      std::function<void(Result<void>)> done);

@@ -52,7 +52,10 @@ int run_counted(Context& context, const Invocation& invocation, const std::strin
   const Outcome outcome = ask(context, said, std::move(args));
   if (outcome.exit != kExitOk) return outcome.exit;
   if (print_formatted(context, invocation, outcome.result)) return kExitOk;
-  context.world.out << text.replace(text.find("{}"), 2, std::to_string(integer_in(outcome.result, key)))
+  const json::value* count = outcome.result.is_object() ? outcome.result.get_object().if_contains(key) : nullptr;
+  const bool is_unknown = count != nullptr && count->is_null();
+  context.world.out << text.replace(text.find("{}"), 2,
+                                    is_unknown ? "an unknown number of" : std::to_string(integer_in(outcome.result, key)))
                     << "\n";
   return kExitOk;
 }
