@@ -6,9 +6,10 @@
 #include <vector>
 
 #include "base/bound.h"
+#include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/deletion/route_sources.h"
-#include "node/broker/routing/mqtt_bindings.h"
+#include "node/broker/obeyed_settings.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
@@ -24,7 +25,7 @@ constexpr Bound<Millis> kSourcePatienceMs{"patience with a silent source", 10'00
 /// A leader postpones its commits only for some seconds after an announcement.
 constexpr Bound<Millis> kPromptAnnouncementMs{"prompt announcement", 1'000, 1};
 /// With more queues that lack a leader, one of them is assumed to be a source.
-constexpr Bound<std::size_t> kLeaderlessVisitsMax{"visited leaderless queues", 4'096, 16};
+constexpr Bound<std::size_t> kLeaderlessVisitsMax{"visited leaderless queues", 1'024, 16};
 
 /// Debtors come and go with single messages, so only whole blocks of them are charged.
 void charge_debtors(Broker& broker, MemoryCharge& charge, std::size_t debtors) {
@@ -38,47 +39,42 @@ struct RemovedRoutes {
   std::string vhost;
   std::optional<std::string> destination{};  ///< A policy may change the route of any queue.
   metadata::QueueUid queue{0};               ///< 0 = the destination is an exchange
-  bool yields_to_letters{false};             ///< is refused while dead letters lack their route
   std::optional<ExchangeNames> sources{};    ///< found when they are first needed
 
-  bool may_carry_letters_of(const Broker& broker, const Queue& source) {
-    const auto& exchange = source.settings().dead_letter_exchange;
-    if (!exchange || source.def().vhost != vhost) return false;
-    if (!destination) return true;
-    if (exchange->empty())
-      return queue != 0 &&
-             source.settings().dead_letter_routing_key.value_or(*destination) == *destination;
+  bool may_carry_from(const Broker& broker, const std::string& exchange) {
     if (!sources) sources = exchanges_leading_to(broker, vhost, *destination, queue != 0);
-    return enters_any_of(broker, vhost, *exchange, *sources);
+    return enters_any_of(broker, vhost, exchange, *sources);
+  }
+
+  bool may_carry_letters_of(const Broker& broker, const metadata::QueueDef& source,
+                            const QueueSettings& settings) {
+    const auto& exchange = settings.dead_letter_exchange;
+    if (!exchange || source.vhost != vhost) return false;
+    if (!destination) return true;
+    if (!exchange->empty()) return may_carry_from(broker, *exchange);
+    return queue != 0 && settings.dead_letter_routing_key.value_or(*destination) == *destination;
   }
 
   /// The share of one source in the answer. Stuck letters have unknown targets. The strategy
-  /// at-least-once keeps a letter that has lost its route.
+  /// at-least-once keeps a letter that has lost its binding, but a policy can end that strategy.
   std::uint64_t count_in(Broker& broker, metadata::QueueUid uid, bool may_carry) const {
     const std::uint64_t stuck = may_carry ? broker.queue_deleter().debts().stuck_letters(uid) : 0;
     if (queue != 0) return std::max(stuck, broker.queues().sender().owed(uid, queue));
-    if (stuck == 0 || !yields_to_letters) return 0;
+    if (stuck == 0) return 0;
     const auto source = broker.queues().queue(uid);
-    return source->settings().dead_letter_at_least_once ? 0
-                                                        : ServedContents::unsent_letters(*source);
+    if (!source->settings().dead_letter_at_least_once)
+      return ServedContents::unsent_letters(*source);
+    return destination ? 0 : stuck;
   }
 };
-
-/// A subscriber must be able to leave, whatever the state of other queues.
-bool ends_subscription(const metadata::Catalogue& catalogue, const metadata::BindingDef& binding) {
-  const auto* queue =
-      binding.to_queue ? catalogue.find_queue(binding.vhost, binding.destination) : nullptr;
-  return binding.to_queue && (queue == nullptr || !queue->outlasts_clients() ||
-                              queue->auto_delete || routing::is_mqtt_session_queue(*queue));
-}
 
 std::optional<RemovedRoutes> routes_removed_by(const metadata::Command& command) {
   if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&command))
     return RemovedRoutes{deletion->vhost, deletion->name, deletion->uid};
   if (const auto* deletion = std::get_if<metadata::DeleteExchange>(&command))
-    return RemovedRoutes{deletion->vhost, deletion->name, 0, true};
+    return RemovedRoutes{deletion->vhost, deletion->name};
   if (const auto* unbind = std::get_if<metadata::Unbind>(&command))
-    return RemovedRoutes{unbind->def.vhost, unbind->def.source, 0, true};
+    return RemovedRoutes{unbind->def.vhost, unbind->def.source};
   if (const auto* deletion = std::get_if<metadata::DeletePolicy>(&command))
     return RemovedRoutes{deletion->vhost};
   if (const auto* put = std::get_if<metadata::PutPolicy>(&command))
@@ -168,13 +164,16 @@ void DebtInquiries::ask_all_sources(const metadata::DeleteQueue& deletion, Done 
   });
 }
 
-/// Any replicated queue may keep a commit for the deleted one. The messages of a shovel from
-/// another virtual host return to their source.
+/// Only dead letters and due messages count. A shovelled or moved message returns to its source,
+/// and a commit that has not arrived is unconfirmed, so it may as well have followed the deletion.
 bool DebtInquiries::has_unserved_source(const metadata::DeleteQueue& deletion) const {
+  RemovedRoutes routes{deletion.vhost, deletion.name, deletion.uid};
   const auto is_source = [&](metadata::QueueUid uid) {
     const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
-    return def != nullptr && uid != deletion.uid && def->vhost == deletion.vhost &&
-           def->type != metadata::QueueType::stream;
+    if (def == nullptr || uid == deletion.uid || def->vhost != deletion.vhost) return false;
+    if (def->delays) return routes.may_carry_from(broker_, def->name);
+    return routes.may_carry_letters_of(broker_, *def,
+                                       obeyed_settings(broker_, *def, broker_.policies_for(*def)));
   };
   const auto& leaderless = broker_.queues().leaderless();
   const QueueFaults& faults = broker_.queues().faults();
@@ -192,8 +191,11 @@ void DebtInquiries::announce(const std::vector<metadata::QueueUid>& uids,
   std::set<std::uint64_t> holders;
   for (const auto uid : uids) {
     const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
-    if (def == nullptr || !debts.may_remain(*def)) continue;
-    if (debts.needs_remainder(uid)) {
+    if (def == nullptr) continue;
+    // A copy that has missed the renaming would still take commits if it became the leader.
+    const bool is_replicated_remainder = def->moves() && metadata::is_remainder(*def);
+    if (!is_replicated_remainder && !debts.may_remain(*def)) continue;
+    if (!is_replicated_remainder && debts.needs_remainder(uid)) {
       owing.insert(uid);
     } else if (def->moves() || def->home != broker_.options().self) {
       doubted.push_back(uid);
@@ -207,7 +209,10 @@ void DebtInquiries::announce(const std::vector<metadata::QueueUid>& uids,
     std::set<metadata::QueueUid> remaining = owing;
     if (!clear.is_complete || clear.count != doubted.size() ||
         broker_.steady_ms() - since > kPromptAnnouncementMs)
-      remaining.insert(doubted.begin(), doubted.end());
+      for (const auto uid : doubted)
+        if (const auto* def = broker_.catalogue().find_queue(uid);
+            def != nullptr && !metadata::is_remainder(*def))
+          remaining.insert(uid);
     done(remaining);
   };
   const auto inquiry = std::make_shared<Inquiry>(Inquiry{decide});
@@ -221,8 +226,10 @@ DebtCount DebtInquiries::expect_deletions(const std::vector<metadata::QueueUid>&
   QueueDebts& debts = broker_.queue_deleter().debts();
   DebtCount clear;
   for (const auto uid : uids) {
-    if (debts.needs_remainder(uid)) return {0, false};
-    debts.expect_deletion(uid);
+    if (debts.needs_remainder(uid))
+      clear.is_complete = false;
+    else
+      debts.expect_deletion(uid);
     if (broker_.queues().served(uid)) ++clear.count;
   }
   return clear;
@@ -234,8 +241,6 @@ void DebtInquiries::answer(const metadata::Command& removal, Done done) {
   auto found = routes_removed_by(removal);
   if (!found) return done({});
   const auto routes = std::make_shared<RemovedRoutes>(std::move(*found));
-  if (const auto* unbind = std::get_if<metadata::Unbind>(&removal))
-    routes->yields_to_letters = !ends_subscription(broker_.catalogue(), unbind->def);
   const auto inquiry = std::make_shared<Inquiry>(Inquiry{std::move(done)});
   // Only its own node knows of every fault of a queue.
   if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&removal))
@@ -244,7 +249,8 @@ void DebtInquiries::answer(const metadata::Command& removal, Done done) {
     const bool has_more = visit_debtors(behind, [&](metadata::QueueUid uid) {
       if (uid == routes->queue) return;
       ++inquiry->awaited;
-      if (!routes->may_carry_letters_of(broker_, *broker_.queues().queue(uid)))
+      const auto source = broker_.queues().queue(uid);
+      if (!routes->may_carry_letters_of(broker_, source->def(), source->settings()))
         return inquiry->add({routes->count_in(broker_, uid, false)});
       const auto count = [this, inquiry, routes, uid](bool is_served) {
         inquiry->add({routes->count_in(broker_, uid, is_served), is_served});

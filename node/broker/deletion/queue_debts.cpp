@@ -291,8 +291,7 @@ std::vector<metadata::Command> QueueDebts::unannounced_deletions_of(
   std::set<metadata::QueueUid> remaining;
   for (const auto uid : uids)
     if (const auto* def = broker_.catalogue().find_queue(uid);
-        def != nullptr && !def->own && may_remain(*def) &&
-        (current_settings(broker_, *def).dead_letter_exchange || needs_remainder(uid)))
+        def != nullptr && !def->own && may_remain(*def))
       remaining.insert(uid);
   return deletions_of(uids, remaining);
 }
@@ -300,7 +299,7 @@ std::vector<metadata::Command> QueueDebts::unannounced_deletions_of(
 void QueueDebts::on_remainder(const metadata::QueueDef& def) {
   WARREN_PROBE("a queue leaves a remainder");
   announced_.erase(def.uid);
-  if (!def.durable || !broker_.queues().served(def.uid)) return;
+  if (!def.durable || !needs_remainder(def.uid)) return;
   broker_.log().info(LogArea::queue,
                      "queue '{}' in vhost '{}' was deleted while it owed messages to other queues; "
                      "it stays as '{}' until they have arrived",

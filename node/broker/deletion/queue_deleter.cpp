@@ -355,8 +355,10 @@ void QueueDeleter::propose_announced(std::vector<metadata::QueueUid> uids,
   const auto outcome = std::make_shared<Result<void>>();
   // Another deletion or another leader may have come during the announcement.
   std::erase_if(uids, [&](metadata::QueueUid uid) {
-    if (ending_.contains(uid)) return false;
-    if (const auto* def = broker_.catalogue().find_queue(uid); def && !metadata::is_remainder(*def))
+    const bool is_doubted = serves_remainder(uid) && may_be_deposed(broker_, uid);
+    if (ending_.contains(uid) && !is_doubted) return false;
+    const auto* def = broker_.catalogue().find_queue(uid);
+    if (is_doubted || (def != nullptr && !metadata::is_remainder(*def)))
       *outcome = make_error(Errc::unavailable, "the queue's leader has changed");
     return true;
   });

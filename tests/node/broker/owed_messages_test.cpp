@@ -280,6 +280,20 @@ TEST_F(OwedMessagesTest, ALeaderThatFollowsAProposedDeletionSendsNoCommit) {
   EXPECT_EQ(ready("copies"), 0U);
 }
 
+TEST_F(OwedMessagesTest, AQueueThatEndsUnannouncedFinishesTheCommitThatMeetsItsDeletion) {
+  begin_commit();
+  broker_->apply_all(broker_->queue_deleter().debts().unannounced_deletions_of({uid("jobs")}),
+                     [](const Result<void>&) {});
+  set_refusing("copies", true);
+  committer_.send(1, amqp::TxCommit{});
+  sync_queues();
+  sync();
+  set_refusing("copies", false);
+  pass_seconds(3);
+  EXPECT_EQ(ready("copies"), 3U);
+  EXPECT_EQ(remainder(), "");
+}
+
 TEST_F(OwedMessagesTest, ACommitGoesOnIfTheDeletionOfItsAnchorFails) {
   begin_commit();
   env_.majority = false;
@@ -406,6 +420,8 @@ TEST_F(OwedMessagesTest, TheRemovalOfARouteWaitsForEarlierRejections) {
 
 TEST_F(OwedMessagesTest, TheRemovalOfARouteIsRefusedWhileLettersAreStuckWithoutIt) {
   constexpr std::uint64_t kJobs = 5;
+  declare(client_, "passing", false);
+  bind(client_, "passing", "dlx", "");
   for (std::uint64_t n = 0; n < kJobs; ++n) publish(client_, "jobs", "job");
   consume(client_, "jobs", "worker");
   sync();
@@ -425,6 +441,17 @@ TEST_F(OwedMessagesTest, TheRemovalOfARouteIsRefusedWhileLettersAreStuckWithoutI
   }
   ASSERT_TRUE(removal && !*removal);
   EXPECT_EQ(removal->error().code, Errc::unavailable);
+  const metadata::PolicyDef policy{
+      .vhost = "/", .name = "p", .pattern = "jobs", .apply_to = "queues", .definition = "{}"};
+  const metadata::BindingDef subscription{"/", "dlx", "passing"};
+  for (const metadata::Command& other : std::vector<metadata::Command>{
+           metadata::PutPolicy{policy}, metadata::Unbind{subscription}}) {
+    removal.reset();
+    broker_->apply(other, [&removal](const Result<void>& result) { removal = result; });
+    env_.sync_metadata();
+    ASSERT_TRUE(removal && !*removal);
+    EXPECT_EQ(removal->error().code, Errc::unavailable);
+  }
   pass_seconds(1);
   EXPECT_EQ(ready("failed"), kJobs);
   remove_exchange();

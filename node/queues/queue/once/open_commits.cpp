@@ -104,6 +104,9 @@ void OpenCommits::inherit_parcel(Position p, const codec::Returns& mark) {
 /// A parcel is removed only when all targets have its messages, or when its deliveries have lost
 /// their marks. Deliveries without a parcel therefore belong to a commit that has arrived.
 void OpenCommits::end_take_over() {
+  // A leader with outdated metadata may have missed the deletion of its queue.
+  if (state_.queue.def().replicas.size() > 1 && !state_.host.cluster().freshness().is_current)
+    open().deleted_by = std::max(open().deleted_by, state_.host.steady_ms());
   if (!open_) return;
   std::erase_if(open_->parcels, [this](const auto& entry) {
     if (entry.second.commit == 0) settle(entry.second, true);

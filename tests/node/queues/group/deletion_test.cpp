@@ -10,7 +10,7 @@
 namespace warren::broker::test {
 namespace {
 
-/// The queue `q` has a copy on each node, and may keep messages for `target`.
+/// The queue `q` has a copy on each node, and may keep dead letters for `target`.
 class AnnouncedDeletionTest : public GroupTest {
  protected:
   AnnouncedDeletionTest() {
@@ -24,7 +24,10 @@ class AnnouncedDeletionTest : public GroupTest {
       member.def.name = "rabbit@n" + std::to_string(each.id);
       everywhere(member);
     }
-    declare();
+    FieldTable arguments;
+    arguments.set("x-dead-letter-exchange", FieldValue(""));
+    arguments.set("x-dead-letter-routing-key", FieldValue("target"));
+    declare(arguments);
     next_uid_ = uid_ + 1;
     queue_on(2, "target");
     elect(1);
@@ -90,6 +93,25 @@ TEST_F(AnnouncedDeletionTest, AQueueIsNotKnownToBeEmptyWhileASourceHasNoLeader) 
   expect_target_to_stay();
   delete_through(2, "target");
   EXPECT_FALSE(is_listed("target"));
+}
+
+TEST_F(AnnouncedDeletionTest, AQueueWithoutALeaderDelaysNoDeletionOfAQueueThatItCannotReach) {
+  queue_on(2, "unrelated");
+  kill(1);
+  for (const MemberId member : {2U, 3U}) give_up(member, 1);
+  pass_seconds(1);
+  delete_through(2, "unrelated", {.empty = true});
+  EXPECT_FALSE(is_listed("unrelated"));
+}
+
+TEST_F(AnnouncedDeletionTest, TheEndOfARemainderIsAnnouncedToItsCopiesToo) {
+  const QueueDebts& debts = broker(1).queue_deleter().debts();
+  net_.stalled = {1, 3};
+  everywhere(debts.deletion_of(*broker(1).catalogue().find_queue(uid_), true));
+  pass_seconds(1);
+  EXPECT_NE(broker(2).catalogue().find_queue(uid_), nullptr);
+  pass_seconds(5);
+  EXPECT_EQ(broker(2).catalogue().find_queue(uid_), nullptr);
 }
 
 TEST_F(AnnouncedDeletionTest, AQueueIsNotKnownToBeEmptyWhileANodeIsSilent) {
