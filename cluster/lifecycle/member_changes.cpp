@@ -34,7 +34,7 @@ membership::LostIdentity::Facts group_facts(const Member& app) {
   const raft::Core* core = app.metadata_core();
   const Group metadata = core == nullptr ? Group{} : Group{core->leader(), &core->config()};
   return {app.catalogue(), app.standings(), metadata, queue,
-          std::bind_front(&membership::MemberTable::copy_standings, &app.table())};
+          [&table = app.table()](metadata::QueueUid uid) { return table.copy_standings(uid); }};
 }
 
 /// Turns the request into one that replaces the member of the same name, if there is one.

@@ -88,13 +88,32 @@ std::vector<const metadata::QueueDef*> last_sound_copies(const MemberTable& tabl
   return queues;
 }
 
+/// Says how the copies that are out of service come back. No retry helps a damaged one.
+std::string advice_on_copies(const MemberTable& table,
+                             const std::vector<const metadata::QueueDef*>& queues) {
+  std::set<std::string_view> steps;
+  for (const metadata::QueueDef* queue : queues) {
+    const Standings copies = table.copy_standings(queue->uid);
+    for (const std::uint64_t id : queue->replicas) {
+      const Standing standing = copies.of(id);
+      if (standing.has(Reason::closed_copy))
+        steps.insert(
+            "wait until their damaged copies are rebuilt ('rabbitmqctl repair_queue --dry-run' "
+            "shows what prevents that)");
+      else if (standing.has(Reason::failed_copy))
+        steps.insert("bring their failed copies back first with 'rabbitmqctl retry_queue'");
+    }
+  }
+  return fmt::format("{}", fmt::join(steps, ", and "));
+}
+
 std::string last_sound_text(const MemberTable& table, raft::NodeId node,
                             const std::vector<const metadata::QueueDef*>& queues) {
   if (queues.empty()) return "";
   return fmt::format(
-      "{} queues have their last copy in service on node {}, among them '{}' in vhost '{}'; bring "
-      "their failed copies back first with 'rabbitmqctl retry_queue'",
-      queues.size(), table.name(node), queues.front()->name, queues.front()->vhost);
+      "{} queues have their last copy in service on node {}, among them '{}' in vhost '{}'; {}",
+      queues.size(), table.name(node), queues.front()->name, queues.front()->vhost,
+      advice_on_copies(table, queues));
 }
 
 Result<void> keeps_sound_copies(const MemberTable& table, raft::NodeId node,
@@ -110,13 +129,21 @@ struct CriticalQueues {
 
 CriticalQueues critical_queues(const MemberTable& table, const Standings& standings) {
   const std::vector self{table.self()};
+  const auto needs_this_vote = [&](const raft::Config& config, const Standings& copies) {
+    return config.voters == self ||
+           (shares_votes(table, config) && !queue_survival(table, copies, config, self).survives());
+  };
   // The few distinct memberships are judged first, because there may be very many queues.
   std::set<raft::Config> critical;
   for (const auto& [config, groups] : table.replica().shared().memberships())
-    if (config.voters == self ||
-        (shares_votes(table, config) && !queue_survival(table, standings, config, self).survives()))
-      critical.insert(config);
-  if (critical.empty()) return {};
+    if (needs_this_vote(config, standings)) critical.insert(config);
+  const std::vector<std::uint64_t> apart = table.queues_with_failed_copies();
+  if (critical.empty() && apart.empty()) return {};
+  const auto is_critical = [&](std::uint64_t uid, const raft::Config& config) {
+    return std::ranges::binary_search(apart, uid)
+               ? needs_this_vote(config, table.copy_standings(uid, standings))
+               : critical.contains(config);
+  };
   // The only vote is critical if other replicas should vote too, or if this replica is leaving.
   const auto should_share = [&](const metadata::QueueDef& def) {
     return !def.has_copy(table.self().value) ||
@@ -127,7 +154,7 @@ CriticalQueues critical_queues(const MemberTable& table, const Standings& standi
     entry.each_queue([&](const metadata::QueueDef& def) {
       const raft::Core* core =
           def.still_has_copy(table.self().value) ? table.replica().core(def.uid) : nullptr;
-      if (core == nullptr || !critical.contains(core->config())) return;
+      if (core == nullptr || !is_critical(def.uid, core->config())) return;
       if (core->config().voters != self || should_share(def))
         queues.replicated.push_back(&def);
       else if (def.replicas.size() == 1 && def.type != metadata::QueueType::classic)
@@ -159,7 +186,8 @@ std::string critical_queues_text(const MemberTable& table, const Standings& stan
       "{} queues would lose their majority if node {} failed, among them '{}' in vhost '{}'; "
       "stopped in order, it hands its votes over first{}",
       queues.size(), table.name(table.self()), first->name, first->vhost,
-      uncounted_suffix(table, standings, all_voting(first->replicas).voters));
+      uncounted_suffix(table, table.copy_standings(first->uid, standings),
+                       all_voting(first->replicas).voters));
 }
 
 std::string critical_text(const MemberTable& table, const Standings& standings) {

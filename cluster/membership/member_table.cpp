@@ -80,13 +80,15 @@ MemberTable::MemberTable(Links links)
                            [this](raft::NodeId one) { return observe(one); });
       }) {}
 
-Standings MemberTable::copy_standings(std::uint64_t queue) const {
-  if (!links_.failed_copies || queue == 0) return standings_;
+Standings MemberTable::copy_standings(std::uint64_t queue, const Standings& members) const {
+  if (!links_.failed_copies || queue == 0) return members;
   std::vector<FailedCopy> failed = links_.failed_copies(queue);
-  if (failed.empty()) return standings_;
-  return Standings([this, failed = std::move(failed)](raft::NodeId node) {
-    return standings_.of(node).set(Reason::failed_copy,
-                                   std::ranges::count(failed, node, &FailedCopy::node) != 0);
+  if (failed.empty()) return members;
+  return Standings([members, failed = std::move(failed)](raft::NodeId node) {
+    Standing standing = members.of(node);
+    if (const auto copy = std::ranges::find(failed, node, &FailedCopy::node); copy != failed.end())
+      standing.set(Reason::failed_copy).set(Reason::closed_copy, copy->is_closed);
+    return standing;
   });
 }
 

@@ -27,6 +27,7 @@ Standing observed_standing(const replica::ReplicaNode& replica, raft::NodeId sel
 struct FailedCopy {
   std::uint64_t queue{0};
   raft::NodeId node;
+  bool is_closed{false};  ///< by damage; any other failed copy still votes
 };
 /// Lists the copies of a queue that are out of service, or those of all queues for 0, by queue.
 using FailedCopies = std::function<std::vector<FailedCopy>(std::uint64_t queue)>;
@@ -52,7 +53,9 @@ class MemberTable {
   const Standings& standings() const { return standings_; }
   /// The standings of the members as holders of one queue's copies. Every decision on whether a
   /// copy counts reads these, usually through survival().
-  Standings copy_standings(std::uint64_t queue) const;
+  Standings copy_standings(std::uint64_t queue) const { return copy_standings(queue, standings_); }
+  /// The same on the basis of `members` instead of standings().
+  Standings copy_standings(std::uint64_t queue, const Standings& members) const;
   /// The queues for which copy_standings() differs from standings(), in ascending order.
   std::vector<std::uint64_t> queues_with_failed_copies() const;
   bool is_down_for(raft::NodeId node, Millis length) const;

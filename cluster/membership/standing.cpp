@@ -52,6 +52,7 @@ constexpr auto kStandingRules = [] {
       {Reason::slow, abilities(lead), "slow", "is much slower than its peers"},
       {Reason::cut, abilities(lead), "cut", "does not reach a member that others reach"},
       {Reason::alarm, abilities(lead), "alarm", "has a resource alarm"},
+      {Reason::closed_copy, kQueues, "closed_copy", "has a damaged copy"},
       {Reason::failed_copy, abilities(take_copies, lead), "failed_copy",
        "has a copy that is out of service"},
       // The mark concerns one pair of nodes, so deciding_nodes() applies it to each queue.

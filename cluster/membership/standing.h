@@ -32,7 +32,8 @@ enum class Reason : std::uint8_t {
   slow,           ///< its disc, its processor or one of its links is far behind its peers'
   cut,            ///< it does not reach a member that others reach
   alarm,          ///< it has a resource alarm whose scope is the node
-  failed_copy,    ///< only in MemberTable::copy_standings(); the copy votes, but cannot serve
+  closed_copy,    ///< only beside failed_copy; damage has closed the copy, so it does not vote
+  failed_copy,    ///< only in MemberTable::copy_standings(); the copy cannot serve
   out_of_sync,    ///< see cluster/metadata/witness.h
   spare_witness,  ///< a witness whose vote could only stop the last data node
   witness,

@@ -4,13 +4,6 @@
 
 namespace warren::broker {
 
-namespace {
-
-/// A notice without a time stands for a copy that damage has closed. No retry can help that copy.
-bool is_about_damage(const FaultNotice& notice) { return notice.wall_ms == 0; }
-
-}  // namespace
-
 // ---- faults of this node ------------------------------------------------------------------------
 
 void QueueFaults::report(metadata::QueueUid uid, const std::string& cause) {

@@ -75,6 +75,8 @@ class QueueFaults {
   /// The notices of all nodes, including this one, by queue and member.
   using Notices = std::map<std::pair<metadata::QueueUid, pipe::MemberId>, FaultNotice>;
   const Notices& announced() const { return announced_; }
+  /// A notice without a time stands for a copy that damage has closed. No retry can help that copy.
+  static bool is_about_damage(const FaultNotice& notice) { return notice.wall_ms == 0; }
   /// The member on which the whole queue is out of service; nothing if a copy may serve it.
   std::optional<pipe::MemberId> halted_at(metadata::QueueUid uid) const;
   bool is_out_of_service(metadata::QueueUid uid) const { return halted_at(uid).has_value(); }

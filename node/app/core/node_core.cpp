@@ -23,7 +23,8 @@ std::vector<membership::FailedCopy> failed_copies(const broker::QueueFaults& fau
   const auto& notices = faults.announced();
   for (auto at = notices.lower_bound({uid, 0});
        at != notices.end() && (uid == 0 || at->first.first == uid); ++at)
-    failed.push_back({at->first.first, raft::NodeId(at->first.second)});
+    failed.push_back({at->first.first, raft::NodeId(at->first.second),
+                      broker::QueueFaults::is_about_damage(at->second)});
   return failed;
 }
 

@@ -1,1 +1,1 @@
-warren_test(cluster_membership_test DEPS warren_membership)
+warren_test(cluster_membership_test DEPS warren_membership warren_storage_memory)
