@@ -45,6 +45,19 @@ groups:
         expr: warren_node_warnings{kind="certificate_expired"} > 0
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has an expired certificate"}
+      - alert: RevocationListMissing
+        expr: warren_node_warnings{kind="revocation_list_missing"} > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} lacks a current revocation list"}
+      - alert: RevocationListExpiring
+        expr: warren_node_warnings{kind="revocation_list_expiring"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has a revocation list that expires soon"}
+      - alert: RevocationListUnused
+        expr: warren_node_warnings{kind="revocation_list_unused"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot use a revocation list"}
       - alert: SettingsDiffer
         expr: warren_node_warnings{kind="setting_differs"} > 0
         for: 15m

@@ -15,13 +15,16 @@ class Node;
 
 inline constexpr const char* kCertificateExpired = "certificate_expired";
 inline constexpr const char* kCertificateExpiring = "certificate_expiring";
+inline constexpr const char* kRevocationListMissing = "revocation_list_missing";
+inline constexpr const char* kRevocationListExpiring = "revocation_list_expiring";
+inline constexpr const char* kRevocationListUnused = "revocation_list_unused";
 inline constexpr const char* kSettingDiffers = "setting_differs";
 inline constexpr const char* kDescriptorsLow = "descriptors_low";
 inline constexpr const char* kInodesLow = "inodes_low";
 inline constexpr const char* kStoreKept = "store_kept";
 inline constexpr std::array kWarningKinds{kCertificateExpired, kCertificateExpiring,
                                           kSettingDiffers,     kDescriptorsLow,
-                                          kInodesLow,          kStoreKept};
+                                          kInodesLow, kStoreKept, kRevocationListMissing, kRevocationListExpiring, kRevocationListUnused};
 
 class WarningWatch {
  public:
