@@ -102,8 +102,7 @@ bool fits(EVP_PKEY* key, const Algorithm& algorithm) {
 bool is_hmac_of(std::string_view secret, const Algorithm& algorithm, std::string_view text, std::string_view signature) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> expected{};
   unsigned size = 0;
-  return algorithm.family == Family::hmac &&
-         HMAC(algorithm.digest(), secret.data(), static_cast<int>(secret.size()), bytes_of(text), text.size(),
+  return HMAC(algorithm.digest(), secret.data(), static_cast<int>(secret.size()), bytes_of(text), text.size(),
               expected.data(), &size) != nullptr &&
          signature.size() == size && CRYPTO_memcmp(expected.data(), signature.data(), size) == 0;
 }
@@ -188,10 +187,15 @@ Result<SigningKey> SigningKey::from_public_key(std::shared_ptr<EVP_PKEY> key) {
   return SigningKey(std::move(key));
 }
 
-bool SigningKey::verifies(std::string_view name, std::string_view text, std::string_view signature) const {
+bool SigningKey::is_for(std::string_view name) const {
   const Algorithm* algorithm = algorithm_of(name);
-  if (algorithm != nullptr && !key_) return is_hmac_of(secret_, *algorithm, text, signature);
-  if (algorithm == nullptr || !fits(key_.get(), *algorithm)) return false;
+  return algorithm != nullptr && (key_ ? fits(key_.get(), *algorithm) : algorithm->family == Family::hmac);
+}
+
+bool SigningKey::verifies(std::string_view name, std::string_view text, std::string_view signature) const {
+  if (!is_for(name)) return false;
+  const Algorithm* algorithm = algorithm_of(name);
+  if (!key_) return is_hmac_of(secret_, *algorithm, text, signature);
   std::string der;
   if (algorithm->family == Family::ecdsa) {
     der = der_of(signature, algorithm->number_bytes);

@@ -41,6 +41,8 @@ class SigningKey {
   /// A secret for HS256, HS384 and HS512. Errors: invalid_argument if it is empty.
   static Result<SigningKey> from_secret(std::string secret);
 
+  /// Whether the key is of the kind that `algorithm` needs.
+  bool is_for(std::string_view algorithm) const;
   /// Whether the signature is right by `algorithm`: RS256/384/512, PS256/384/512, ES256/384/512, EdDSA.
   /// The key must be one of just that kind; `none` is never right, and the HS family needs a secret.
   bool verifies(std::string_view algorithm, std::string_view text, std::string_view signature) const;

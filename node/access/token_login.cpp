@@ -190,7 +190,9 @@ bool TokenVerifier::allows_algorithm(const std::string& name) const {
 }
 
 bool TokenVerifier::lacks_key_of(const TokenParts& token) const {
-  return is_known_algorithm(token.algorithm) && allows_algorithm(token.algorithm) && !keys_.contains(key_id_of(token));
+  const auto configured = keys_.find(key_id_of(token));
+  return is_known_algorithm(token.algorithm) && allows_algorithm(token.algorithm) &&
+         (configured == keys_.end() || !configured->second.is_for(token.algorithm));
 }
 
 Result<std::shared_ptr<const TokenLogin>> TokenVerifier::verify(const TokenParts& token, const SigningKey* fetched,
@@ -200,7 +202,8 @@ Result<std::shared_ptr<const TokenLogin>> TokenVerifier::verify(const TokenParts
     return refused("the token is signed by an algorithm that is not among auth_oauth2.algorithms");
   if (!is_known_algorithm(token.algorithm)) return refused("the token's signature algorithm is not supported");
   const auto configured = keys_.find(key_id_of(token));
-  const SigningKey* key = configured == keys_.end() ? fetched : &configured->second;
+  const SigningKey* key =
+      configured == keys_.end() || (fetched != nullptr && lacks_key_of(token)) ? fetched : &configured->second;
   if (key == nullptr)
     return refused(key_id_of(token).empty() ? "the token names no signing key, and there is no default key"
                                             : "the token's signing key is not known");

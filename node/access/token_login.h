@@ -59,7 +59,7 @@ class TokenVerifier {
 
   /// Errors: unauthenticated; the text is for the log and never holds the token.
   Result<std::shared_ptr<const TokenLogin>> verify(std::string_view token, std::int64_t now_s) const;
-  /// The same for a token that is taken apart. `fetched` may be null; a configured key comes before it.
+  /// The same for a token that is taken apart. `fetched` may be null; a configured key of its kind comes before it.
   Result<std::shared_ptr<const TokenLogin>> verify(const TokenParts& token, const SigningKey* fetched,
                                                    std::int64_t now_s) const;
 

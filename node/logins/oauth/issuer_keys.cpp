@@ -42,10 +42,11 @@ IssuerKeys::IssuerKeys(config::OAuthProviderSettings provider, Millis refresh_ms
       links_(std::move(links)),
       keys_url_(provider_.jwks_uri) {}
 
-bool IssuerKeys::await_key(const std::string& id, std::function<void()> then) {
+bool IssuerKeys::await_key(const std::string& id, const std::string& token,
+                           std::function<void()> then) {
   if (stopped_) return false;
   if (waiting_.size() >= kWaitingMax || (!fetching_ && !take_fetch_allowance())) return false;
-  waiting_.push_back({id, std::move(then), fetching_});
+  waiting_.push_back({id, token, std::move(then), fetching_});
   fetch();
   return true;
 }
@@ -120,20 +121,22 @@ void IssuerKeys::failed(const std::string& url, const Error& error) {
 void IssuerKeys::finish() {
   fetching_ = false;
   std::vector<Waiter> waiters = std::exchange(waiting_, {});
+  if (failure_.empty())
+    for (Waiter& waiter : waiters)
+      waiter.has_key = keys_.has_signer_of(waiter.key_id, *access::split_token(waiter.token));
   // A fetch that found a new key was caused by a rotation, so it does not count against the rate.
-  const auto was_right = [this](const Waiter& waiter) {
-    return !waiter.joined_late && keys_.contains(waiter.key_id);
-  };
+  const auto was_right = [](const Waiter& waiter) { return !waiter.joined_late && waiter.has_key; };
   if (std::any_of(waiters.begin(), waiters.end(), was_right))
     allowance_full_at_ms_ -= kFetchPauseMs;
 
   const auto is_answered = [this](const Waiter& waiter) {
-    return !waiter.joined_late || !failure_.empty() || keys_.contains(waiter.key_id);
+    return !waiter.joined_late || !failure_.empty() || waiter.has_key;
   };
   if (!std::all_of(waiters.begin(), waiters.end(), is_answered) && take_fetch_allowance()) {
     for (Waiter& waiter : waiters)
       if (!is_answered(waiter))
-        waiting_.push_back({waiter.key_id, std::exchange(waiter.then, nullptr), false});
+        waiting_.push_back(
+            {waiter.key_id, waiter.token, std::exchange(waiter.then, nullptr), false});
     fetch();
   }
 

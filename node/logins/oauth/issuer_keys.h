@@ -14,12 +14,13 @@
 
 namespace warren::logins {
 
-/// Fetches the keys at the start, at intervals, and when a token names an unknown key. At most one
-/// request runs at a time, and a failed one leaves the known keys in place. Owner: the broker's
+/// Fetches the keys at the start, at intervals, and when no known key has signed a token. At most
+/// one request runs at a time, and a failed one leaves the known keys in place. Owner: the broker's
 /// thread, through a shared pointer.
 class IssuerKeys : public std::enable_shared_from_this<IssuerKeys> {
  public:
-  /// Unknown key ids may cause this many fetches in a row, and then one in each kFetchPauseMs.
+  /// Tokens of unknown keys may cause this many fetches in a row, and then one in each
+  /// kFetchPauseMs.
   static constexpr int kFetchBurst = 3;
   static constexpr Millis kFetchPauseMs = 5'000;
   static constexpr Millis kRetryMs = 30'000;
@@ -40,15 +41,17 @@ class IssuerKeys : public std::enable_shared_from_this<IssuerKeys> {
   /// Says why the last fetch failed. The text is empty after a success.
   const std::string& failure() const { return failure_; }
 
-  /// Calls `then` when the issuer has been asked for an unknown key. Returns false, and drops
-  /// `then`, if the issuer may not be asked now or too many logins wait.
-  bool await_key(const std::string& id, std::function<void()> then);
+  /// Calls `then` when the issuer has been asked for the key of a token, which must have the form
+  /// of one. Returns false, and drops `then`, if the issuer may not be asked now or too many logins
+  /// wait.
+  bool await_key(const std::string& id, const std::string& token, std::function<void()> then);
 
  private:
   struct Waiter {
-    std::string key_id;
+    std::string key_id, token;
     std::function<void()> then;
     bool joined_late{false};  ///< the running fetch may be older than the key
+    bool has_key{false};
   };
   using BodyHandler = void (IssuerKeys::*)(const Result<std::string>&);
 

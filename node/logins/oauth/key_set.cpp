@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 #include <utility>
+#include <vector>
 
 #include "base/plumbing/json_reader.h"
 #include "node/access/json_web_key.h"
@@ -39,19 +40,43 @@ Result<KeySet> KeySet::parse(std::string_view text) {
     has_web_key = true;
     if (!is_for_signatures(*members)) continue;
     std::string id = text_in(members, "kid");
-    // An unusable entry must not hide a later key with the same id.
-    if (out.contains(id) && out.key(id)) continue;
-    out.keys_.insert_or_assign(std::move(id), Published{std::move(*members), std::nullopt});
+    if (out.keys_.count(id) == kKeysPerIdMax) continue;
+    out.keys_.emplace(std::move(id), Published{std::move(*members), std::nullopt});
   }
   if (!has_web_key && !list->get_array().empty())
     return make_error(Errc::corruption, "no entry of the answer is a JSON web key");
   return out;
 }
 
-const Result<access::SigningKey>& KeySet::key(const std::string& id) {
-  Published& published = keys_.at(id);
-  if (published.decoded) return *published.decoded;
-  return published.decoded.emplace(access::read_web_key(published.members));
+Result<const access::SigningKey*> KeySet::key_for(const std::string& id,
+                                                  const access::TokenParts& token) {
+  std::vector<const access::SigningKey*> fitting;
+  const access::SigningKey* of_other_kind = nullptr;
+  std::optional<Error> flaw;
+  for (auto [at, end] = keys_.equal_range(id); at != end; ++at) {
+    Published& published = at->second;
+    const auto& key = published.decoded
+                          ? *published.decoded
+                          : published.decoded.emplace(access::read_web_key(published.members));
+    if (!key)
+      flaw = key.error();
+    else if (key->is_for(token.algorithm))
+      fitting.push_back(&*key);
+    else
+      of_other_kind = &*key;
+  }
+  if (fitting.empty() && flaw) return *flaw;
+  if (fitting.empty()) return of_other_kind;
+  // The last key needs no trial, because the caller checks the signature anyway.
+  return *std::find_if(fitting.begin(), fitting.end() - 1, [&](const access::SigningKey* key) {
+    return key->verifies(token.algorithm, token.signed_text, token.signature);
+  });
+}
+
+bool KeySet::has_signer_of(const std::string& id, const access::TokenParts& token) {
+  const auto key = key_for(id, token);
+  return key && *key != nullptr &&
+         (*key)->verifies(token.algorithm, token.signed_text, token.signature);
 }
 
 bool KeySet::has_same_ids(const KeySet& other) const {

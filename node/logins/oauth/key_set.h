@@ -13,19 +13,23 @@
 
 namespace warren::logins {
 
-/// A key is decoded when a token first names it, so that a large set does not hold up the event
-/// loop. Owner: the broker's thread.
+/// Several keys may have one id, and a key without an id has the empty one. A key is decoded when a
+/// token first names it, so that a large set does not hold up the event loop. Owner: the broker's
+/// thread.
 class KeySet {
  public:
   static constexpr std::size_t kKeysMax = 256;
+  /// Further keys with the same id are left out, because a forged token makes the node try all.
+  static constexpr std::size_t kKeysPerIdMax = 16;
 
   /// Keys for encryption, and entries that are not keys, are left out. Errors: corruption.
   static Result<KeySet> parse(std::string_view text);
 
-  /// A key without an id has the empty one.
-  bool contains(const std::string& id) const { return keys_.contains(id); }
-  /// Requires: contains(id). Errors: invalid_argument for a key that cannot be used.
-  const Result<access::SigningKey>& key(const std::string& id);
+  /// The key with this id that has signed the token, or else one that will refuse it. The result is
+  /// null for an unknown id. Errors: invalid_argument if only an unusable key could be the right
+  /// one.
+  Result<const access::SigningKey*> key_for(const std::string& id, const access::TokenParts& token);
+  bool has_signer_of(const std::string& id, const access::TokenParts& token);
   std::size_t size() const { return keys_.size(); }
   bool has_same_ids(const KeySet& other) const;
 
@@ -34,7 +38,7 @@ class KeySet {
     boost::json::object members;
     std::optional<Result<access::SigningKey>> decoded;
   };
-  std::map<std::string, Published> keys_;
+  std::multimap<std::string, Published> keys_;
 };
 
 }  // namespace warren::logins

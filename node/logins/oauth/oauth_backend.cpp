@@ -29,11 +29,10 @@ Result<access::RemoteUser> user_of_token(const TokenProvider& provider,
   const access::SigningKey* fetched = nullptr;
   if (provider.issuer && provider.verifier->lacks_key_of(token)) {
     IssuerKeys& issuer = *provider.issuer;
-    if (issuer.keys().contains(key_id)) {
-      const auto& key = issuer.keys().key(key_id);
-      if (!key) return token_refusal("the issuer's key cannot be used: " + key.error().text);
-      fetched = &*key;
-    } else if (!issuer.failure().empty()) {
+    const auto key = issuer.keys().key_for(key_id, token);
+    if (!key) return token_refusal("the issuer's key cannot be used: " + key.error().text);
+    fetched = *key;
+    if (fetched == nullptr && !issuer.failure().empty()) {
       // IssuerKeys has logged the cause.
       return make_error(Errc::unavailable,
                         "the token's signing key is not known, and the issuer's keys cannot be "
@@ -61,11 +60,14 @@ class OAuthBackend final : public access::RemoteBackend {
     if (!server) return done(server.error());
     const TokenProvider& provider = providers_.at((*server)->provider_id);
     const std::string& key_id = provider.verifier->key_id_of(*token);
-    if (provider.issuer && provider.verifier->lacks_key_of(*token) &&
-        !provider.issuer->keys().contains(key_id) &&
-        provider.issuer->await_key(key_id, second_attempt(provider, *request.password, done)))
+    auto user = user_of_token(provider, *token, request.now_s);
+    // A new key may have the id of a known one, so the signature decides whether the key is known.
+    if (!user && provider.issuer && provider.verifier->lacks_key_of(*token) &&
+        !provider.issuer->keys().has_signer_of(key_id, *token) &&
+        provider.issuer->await_key(key_id, *request.password,
+                                   second_attempt(provider, *request.password, done)))
       return;
-    done(user_of_token(provider, *token, request.now_s));
+    done(std::move(user));
   }
 
   /// A token holds all of its permissions.

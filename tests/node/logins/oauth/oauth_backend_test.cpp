@@ -246,7 +246,9 @@ TEST_F(OAuthBackendTest, OddKeysDoNotSpoilTheSet) {
          R"({"kid":"retired"},7,null,[],{"kty":7,"kid":7},{"kid":"a"},{"kty":"new","kid":"a"},)" +
          secret_key("a") + "]}");
   EXPECT_EQ(state_of(signed_by("a")), "accepted");
-  EXPECT_EQ(state_of(signed_by("b")), "refused");
+  const Outcome unusable = login(signed_by("b"));
+  answer(R"({"keys":[{"kty":"new","kid":"b"}]})");
+  EXPECT_EQ(state(unusable), "refused");
 }
 
 TEST_F(OAuthBackendTest, EachResourceServerTakesOnlyTheKeysOfItsProvider) {
@@ -314,6 +316,86 @@ void expect_verifies(const std::string& members, const char* algorithm,
   EXPECT_TRUE(key->verifies(algorithm, "text", signature)) << members;
   EXPECT_FALSE(key->verifies(algorithm, "other", signature)) << members;
   EXPECT_FALSE(key->verifies("HS256", "text", signature)) << members;
+}
+
+/// All keys have the id "k".
+class SharedKeyIdTest : public OAuthBackendTest {
+ protected:
+  struct Signer {
+    Key key;
+    std::string algorithm;
+
+    std::string token(std::string_view claims = kClaims, const char* id = R"(,"kid":"k")") const {
+      const std::string text = unsigned_token(algorithm, claims, id);
+      const bool is_long = algorithm == "ES384";
+      const std::size_t number_bytes = algorithm == "RS256" ? 0 : is_long ? 48 : 32;
+      return text + "." +
+             base64url(sign(key, is_long ? EVP_sha384() : EVP_sha256(), text, false, number_bytes));
+    }
+  };
+
+  SharedKeyIdTest() {
+    settings.providers[""].algorithms.clear();
+    settings.providers[""].jwks_uri = "https://issuer/keys";
+  }
+
+  void publish(const std::vector<Signer>& signers, const char* id = R"("kid":"k",)") {
+    std::string keys;
+    for (const Signer& signer : signers)
+      keys += fmt::format(R"({}{{{}"kty":"{}","x5c":["{}"]}})", keys.empty() ? "" : ",", id,
+                          signer.algorithm == "RS256" ? "RSA" : "EC", certificate_of(signer.key));
+    answer(R"({"keys":[)" + keys + "]}");
+  }
+
+  const Signer rsa{rsa_key(), "RS256"}, longer{ec_key("P-384"), "ES384"};
+  const Signer curve{ec_key("P-256"), "ES256"}, other{ec_key("P-256"), "ES256"};
+};
+
+TEST_F(SharedKeyIdTest, EachKeyOfAnIdIsAccepted) {
+  start();
+  publish({rsa, curve, longer, other});
+  for (const Signer& signer : {rsa, curve, longer, other})
+    EXPECT_EQ(state_of(signer.token()), "accepted") << signer.algorithm;
+  EXPECT_EQ(state_of(curve.token(R"({"aud":"mq","exp":-1})")), "refused");
+  EXPECT_TRUE(asked.empty());
+}
+
+TEST_F(SharedKeyIdTest, EachKeyWithoutAnIdIsAccepted) {
+  start();
+  publish({curve, other}, "");
+  for (const Signer& signer : {curve, other})
+    EXPECT_EQ(state_of(signer.token(kClaims, "")), "accepted");
+}
+
+TEST_F(SharedKeyIdTest, ANewKeyUnderAKnownIdIsFetchedAtOnce) {
+  start();
+  publish({rsa});
+  for (const Signer& signer : {curve, other, longer, rsa, curve}) {
+    const Outcome outcome = login(signer.token());
+    publish({signer});
+    EXPECT_EQ(state(outcome), "accepted") << signer.algorithm;
+  }
+}
+
+TEST_F(SharedKeyIdTest, ForgedTokensCauseABoundedNumberOfFetches) {
+  start();
+  publish({rsa, curve});
+  int fetches = 0;
+  for (int round = 0; round < 3 * IssuerKeys::kFetchBurst; ++round) {
+    const Outcome outcome = login(other.token());
+    for (; !asked.empty(); ++fetches) publish({rsa, curve});
+    EXPECT_EQ(state(outcome), "refused");
+  }
+  EXPECT_EQ(fetches, IssuerKeys::kFetchBurst);
+}
+
+TEST_F(SharedKeyIdTest, AConfiguredKeyHidesOnlyFetchedKeysOfItsKind) {
+  settings.providers[""].signing_keys["k"] = public_pem(curve.key);
+  start();
+  publish({other, rsa});
+  EXPECT_EQ(state_of(curve.token()), "accepted");
+  EXPECT_EQ(state_of(other.token()), "refused");
+  EXPECT_EQ(state_of(rsa.token()), "accepted");
 }
 
 TEST(JsonWebKeyTest, EveryTypeOfPublicKeyVerifies) {
