@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "cluster/raft/types.h"
-#include "node/queues/stream/kept_references.h"
 
 namespace warren::broker {
 
@@ -52,8 +51,7 @@ void StreamLoader::load_tracking() {
   for (const auto& [reference, offset] : index.offsets().all())
     if (request_.mirror && !facts->offsets.contains(reference))
       write({reference, std::nullopt}, Tracked::offset);
-  if (needs_keeping_record(index, facts->sequences.size()) && stream_.host_.has_lasting_transfers())
-    stream_.last_ = stream_.log_.append(keeping_record(), {}, nullptr);
+  if (!facts->sequences.empty()) stream_.keep_references(facts->sequences.size());
   for (const auto& [reference, id] : facts->sequences)
     if (index.sequences().find(reference) < id) write({reference, id}, Tracked::sequence);
 }

@@ -76,6 +76,7 @@ Result<LogIndex> StreamFollower::take(FollowStep step, std::string_view records,
     return make_error(Errc::invalid_argument, "a step of the migration is malformed");
   if (records.size() > kCopiedRecordMax)
     return make_error(Errc::unsupported, "a message is too large for a stream");
+  if (step.kind == Kind::publisher) stream_.keep_references(1);
   const Waiting messages{{.block = Block::copy_of(records, kEntryFront)}, records.size()};
   log(step, records.empty() ? nullptr : &messages);
   return stream_.last_;

@@ -99,12 +99,17 @@ bool StreamQueue::would_drop_live(const PublishBatch& batch,
          (index_->segments().size() > 1 || bytes > retention_.segment_bytes);
 }
 
+/// Each entry that is not committed yet may bring another reference.
+void StreamQueue::keep_references(std::size_t coming) {
+  if (needs_keeping_record(*index_, coming + last_ - std::min(last_, durable_)) &&
+      host_.has_lasting_transfers())
+    last_ = log_.append(keeping_record(), {}, {});
+}
+
 void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records) {
   const bool to_outbox = follows();
   const MessageView head(batch.block->data() + records.front().offset);
-  if (head.has_native() && needs_keeping_record(*index_, last_ - std::min(last_, durable_)) &&
-      host_.has_lasting_transfers())
-    last_ = log_.append(keeping_record(), {}, {});
+  if (head.has_native()) keep_references(1);
   auto own = taken_.packs.admit(head, *index_, next_, host_.wall_ms());
   if (own && own->refused) {
     if (batch.origin.sequence != 0) taken_.producers.refused(batch.origin);

@@ -140,6 +140,8 @@ class StreamQueue final : public ServedQueue {
   void take_request(HolderId holder, const LeaderRequest& request, const OnReply& done);
   Peeked look_at(Position from, const std::function<void(const Delivery&)>& show);
   void append(PublishBatch& batch, std::span<const RecordRef> records);
+  /// Call before publishing ids are logged, for up to `coming` references.
+  void keep_references(std::size_t coming);
   void log_chunk(Chunk chunk, CachedChunk kept, std::size_t bytes);
   bool follows() { return follower_ && follower_->follows(); }
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;

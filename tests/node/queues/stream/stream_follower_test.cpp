@@ -35,6 +35,19 @@ TEST_F(StreamFollowerTest, TheNextLeaderAppendsTheRestOfTheOutboxWhenTheMigratio
   EXPECT_FALSE(machine_.index()->follow().state().follows);
 }
 
+TEST_F(StreamFollowerTest, AMigrationLosesNoPublisherReference) {
+  constexpr std::size_t kReferences = TrackedNumbers::kMost + 200;
+  for (std::size_t n = 0; n < kReferences; ++n) {
+    FollowStep step{FollowStep::Kind::publisher, 5};
+    step.name = std::to_string(n);
+    ASSERT_TRUE(take(step, n + 1));
+    if (n % 50 == 0) commit();
+  }
+  commit();
+  for (std::size_t n = 0; n < kReferences; ++n)
+    ASSERT_EQ(machine_.index()->sequences().find(std::to_string(n)), 5U) << n;
+}
+
 TEST_F(StreamFollowerTest, ACheckpointKeepsTheOutbox) {
   publish({"a", "b"});
   commit();
