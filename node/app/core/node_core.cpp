@@ -123,8 +123,10 @@ void NodeCore::assemble_group(const config::MemorySizes& sizes) {
   options.reported = [this](raft::NodeId node) { return maintenance_->reported_standing(node); };
   if (settings.queues.replica_replace_after_ms != config::kInfinity)
     options.replace_after_ms = settings.queues.replica_replace_after_ms;
-  if (const auto& wanted = settings.queues.reconciliation; wanted.enabled && wanted.auto_remove)
-    options.replace_after_ms = std::min<Millis>(options.replace_after_ms, wanted.interval_ms);
+  if (const auto& wanted = settings.queues.reconciliation;
+      wanted.enabled && wanted.auto_remove &&
+      (options.replace_after_ms == 0 || wanted.interval_ms < options.replace_after_ms))
+    options.replace_after_ms = wanted.interval_ms;
   options.failed_copies = [this](metadata::QueueUid uid) {
     return failed_copies(broker().queues().faults(), uid);
   };
