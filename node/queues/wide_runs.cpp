@@ -10,7 +10,7 @@ namespace warren::broker {
 bool WideRuns::may_wait(const LetterRun& run) const {
   static constexpr Bound<std::size_t> kNarrowRun{"narrow run", 1'024, 1};
   static constexpr Bound<std::size_t> kNarrowParcel{"narrow parcel", 64, 1};
-  constexpr std::size_t kMostParts = 100'000;
+  static constexpr Bound<std::size_t> kMostParts{"waiting parts of runs", 100'000, 4};
   if (run.strategy() == LetterStrategy::parcel) return run.parts().size() > kNarrowParcel;
   if (run.is_copying() && run.strategy() != LetterStrategy::unawaited) return true;
   if (!run.is_copying() && (run.parts().size() <= kNarrowRun || parts_ >= kMostParts)) return false;

@@ -191,7 +191,7 @@ void DeadLetterSender::on_answer(Position p, bool accepted) {
     if (!gone.sent_once) ++state_.counters().dead_letter_confirmed;
     return take_out(gone);
   }
-  constexpr std::uint8_t kDoublings = 6;
+  static constexpr Bound<std::uint8_t> kDoublings{"doublings of a letter's pause", 6, 1};
   const Millis at = state_.outbox().next_attempt(it->second.failed_times);
   if (it->second.failed_times < kDoublings) ++it->second.failed_times;
   if (letters_->dying.size() <= kDyingListed / 2)  // half is reserved for first attempts

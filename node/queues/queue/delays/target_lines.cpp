@@ -10,9 +10,10 @@ namespace warren::broker {
 namespace {
 
 // An attempt costs nothing while a queue is unavailable, but a full queue may dead-letter it.
-constexpr Millis kShortestLinePause = 25, kUnknownLinePause = 100, kLongestLinePause = 3'200;
+constexpr Millis kShortestLinePause = 25, kUnknownLinePause = 100;
+constexpr Bound<Millis> kLongestLinePause{"longest pause of a line", 3'200, 100};
 constexpr Bound<Millis> kOutageLinePause{"pause of a line", 800, 100};
-constexpr Millis kSlowAttempt = 250;
+constexpr Bound<Millis> kSlowAttempt{"slow attempt", 250, 1};
 
 bool has_stop_at(std::span<const TargetLines::Stop> route, TargetLines::Target target) {
   return std::ranges::binary_search(route, target, {}, &TargetLines::Stop::target);
@@ -239,7 +240,7 @@ void TargetLines::on_answer(Position p, Target target, Answer answer, Millis now
     else if (is_new || answer == Answer::unavailable)
       line.pause = kOutageLinePause;
     else
-      line.pause = std::clamp(2 * line.pause, kShortestLinePause, kLongestLinePause);
+      line.pause = std::clamp<Millis>(2 * line.pause, kShortestLinePause, kLongestLinePause);
     // Rounding lets the lines of one message share an attempt.
     line.paused_until = (now + line.pause) / kShortestLinePause * kShortestLinePause;
   }

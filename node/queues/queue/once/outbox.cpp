@@ -15,7 +15,8 @@ namespace {
 constexpr Bound<Millis> kFirstLetterPause{"pause of a letter", 1'000, 250};
 /// The waiting messages share these bytes for their routes, which limits the memory of each copy
 /// and the rows of a checkpoint. A short route is smaller than the rest of its mark.
-constexpr std::size_t kSharedRouteBytes = std::size_t{16} << 20, kShortRouteBytes = 64;
+constexpr Bound<std::size_t> kSharedRouteBytes{"bytes of stored routes", 16 << 20, 64 << 10};
+constexpr std::size_t kShortRouteBytes = 64;
 
 Delivery delivery_of(const TransferTicket& ticket) {
   const Outgoing& original = ticket.original;
