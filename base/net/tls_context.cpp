@@ -8,15 +8,17 @@
 #include <system_error>
 
 #include "base/assert.h"
+#include "base/net/authorities.h"
 #include "base/regular_file.h"
 
 namespace warren::net {
 
 namespace {
 
-Error unusable(const TlsOptions& options, const char* name, const std::string& value) {
-  return make_error(Errc::invalid_argument, options.setting_prefix + name + " '" + value +
-                                                "' cannot be used: " + tls_failure_reason());
+Error unusable(const TlsOptions& options, const char* name, const std::string& value,
+               const std::string& reason = tls_failure_reason()) {
+  return make_error(Errc::invalid_argument,
+                    options.setting_prefix + name + " '" + value + "' cannot be used: " + reason);
 }
 
 const unsigned char* octets(std::string_view text) {
@@ -31,8 +33,7 @@ Result<void> check_files(const TlsOptions& options) {
     // A client without a certificate does not read its key.
     if (path->empty() || (path == &options.key_file && options.cert_file.empty())) continue;
     if (const auto regular = check_regular_file(*path); !regular)
-      return make_error(Errc::invalid_argument, options.setting_prefix + name + " '" + *path +
-                                                    "' cannot be used: " + regular.error().text);
+      return unusable(options, name, *path, regular.error().text);
   }
   return {};
 }
@@ -58,12 +59,14 @@ Result<void> load_own_certificate(SSL_CTX* context, const TlsOptions& options) {
 
 Result<void> load_authorities(SSL_CTX* context, const TlsOptions& options) {
   const bool serves = options.role == TlsRole::server;
-  if (options.ca_file.empty()) {
-    if (!serves && options.verify_peer) SSL_CTX_set_default_verify_paths(context);
-    return {};
-  }
-  if (SSL_CTX_load_verify_file(context, options.ca_file.c_str()) != 1)
+  if (options.ca_file.empty() && (serves || !options.verify_peer)) return {};
+  // Revocation lists are added to the context's store, which therefore cannot be a shared one.
+  if (!serves && options.revocation.check == RevocationCheck::none) {
+    if (const auto done = trust_authorities(context, options.ca_file); !done)
+      return unusable(options, "cacertfile", options.ca_file, done.error().text);
+  } else if (SSL_CTX_load_verify_file(context, options.ca_file.c_str()) != 1) {
     return unusable(options, "cacertfile", options.ca_file);
+  }
   if (serves) SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(options.ca_file.c_str()));
   if (options.trusts_intermediates)
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
