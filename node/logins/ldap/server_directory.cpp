@@ -94,6 +94,7 @@ Result<void> ServerDirectory::run(const Operation& operation) {
     std::erase(candidates, server_);
   };
   const bool was_idle = std::exchange(was_idle_, false);
+  if (connection_ && was_idle && name_ && name_->has_moved()) close();
   if (connection_) {
     auto outcome = operation();
     if (!breaks_connection(outcome)) return outcome;
@@ -112,6 +113,7 @@ Result<void> ServerDirectory::run(const Operation& operation) {
     if (candidates.size() > 1 && (!limit_ms || *limit_ms > kConnectBeforeFailoverMs))
       limit_ms = kConnectBeforeFailoverMs;
     connection_ = std::make_unique<ServerConnection>(settings, cancel_fd_);
+    name_.emplace(settings.servers[server_]);
     auto outcome = connection_->open(settings.servers[server_], servers_.tls(), limit_ms);
     if (outcome) {
       outcome = operation();

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/net/name_watch.h"
 #include "node/logins/ldap/directory.h"
 #include "node/logins/ldap/server_connection.h"
 
@@ -58,6 +59,7 @@ class ServerDirectory final : public Directory {
   ServerList& servers_;
   const int cancel_fd_;
   std::unique_ptr<ServerConnection> connection_;
+  std::optional<net::NameWatch> name_;  ///< of the connection's server
   std::size_t server_{0};
   bool was_idle_{false};  ///< the current login or check has not used the connection yet
   std::optional<Account> bound_;
