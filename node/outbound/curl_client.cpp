@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "node/outbound/connection_pools.h"
 #include "node/outbound/transfer.h"
 
 namespace warren::outbound {
@@ -18,10 +19,15 @@ namespace {
 
 constexpr std::size_t kRunningMax = 256;  // each has a socket
 constexpr std::size_t kRequestsMax = 16'384;
-constexpr long kIdleConnectionsMax = 32;
+/// This many requests may run at first, and one more after each pause while others wait.
+constexpr std::size_t kRunningAtFirst = 8;
+constexpr int kGrowthPauseMs = 4;
+/// A request that takes longer puts its pool in doubt.
+constexpr Millis kLateMs = 2'000;
 /// The longest sleep while requests run or wait. After libcurl 7.88 has read an HTTP/2 answer, it
 /// needs one more call to finish the request, and sometimes has no timer for that call.
 constexpr int kPollWhileRunningMs = 50;
+constexpr int kPollWithConnectionsMs = 1'000;
 constexpr int kPollIdleMs = 60'000;
 
 Millis steady_now_ms() {
@@ -29,14 +35,10 @@ Millis steady_now_ms() {
   return duration_cast<milliseconds>(steady_clock::now().time_since_epoch()).count();
 }
 
-/// The open connections that requests may reuse. They close when the last owner lets go of it.
-/// It is null if libcurl has no memory, and requests then use the connections of the multi handle.
-using ConnectionPool = std::shared_ptr<CURLSH>;
-
-ConnectionPool make_connection_pool() {
-  ConnectionPool pool(curl_share_init(), curl_share_cleanup);
-  curl_share_setopt(pool.get(), CURLSHOPT_SHARE, CURL_LOCK_DATA_CONNECT);
-  return pool;
+/// Whether the request may have reached a host that the service has left. The status 400 is how an
+/// issuer refuses a user.
+bool suggests_a_move(const Result<HttpResponse>& result) {
+  return !result || (result->status >= 300 && result->status != 400);
 }
 
 /// The thread that drives libcurl. It knows a request only by its number, so that the owner's
@@ -48,8 +50,8 @@ class TransferThread {
   explicit TransferThread(Finished finished) : finished_(std::move(finished)) {
     initialise_curl();
     multi_ = curl_multi_init();
-    curl_multi_setopt(multi_, CURLMOPT_MAXCONNECTS, kIdleConnectionsMax);
-    pool_ = make_connection_pool();
+    // This limit counts busy connections too. A lower one would close each after its request.
+    curl_multi_setopt(multi_, CURLMOPT_MAXCONNECTS, static_cast<long>(kRunningMax));
     thread_ = std::thread([this] { serve(); });
   }
   ~TransferThread() {
@@ -61,7 +63,7 @@ class TransferThread {
     thread_.join();
     for (const auto& [handle, running] : running_) curl_multi_remove_handle(multi_, handle);
     running_.clear();
-    pool_.reset();
+    pools_ = {};
     curl_multi_cleanup(multi_);
   }
   TransferThread(const TransferThread&) = delete;
@@ -84,19 +86,42 @@ class TransferThread {
   };
   struct Running {
     std::uint64_t id;
-    ConnectionPool pool;  // before the transfer, which must be destroyed first
+    Millis began_ms;
+    std::shared_ptr<ConnectionPool> pool;  // before the transfer, which must be destroyed first
     std::unique_ptr<Transfer> transfer;
   };
 
   void serve() {
     while (take_arrived()) {
-      start_waiting();
+      const Millis now = steady_now_ms();
+      review_pools(now);
+      start_waiting(now);
       int still_running = 0;
       curl_multi_perform(multi_, &still_running);
       if (collect_finished()) continue;
-      curl_multi_poll(multi_, nullptr, 0, running_.empty() ? kPollIdleMs : kPollWhileRunningMs,
-                      nullptr);
+      curl_multi_poll(multi_, nullptr, 0, longest_sleep_ms(), nullptr);
     }
+  }
+
+  int longest_sleep_ms() const {
+    if (!waiting_.empty() && room_ < kRunningMax) return kGrowthPauseMs;
+    if (!running_.empty()) return kPollWhileRunningMs;
+    return pools_.empty() ? kPollIdleMs : kPollWithConnectionsMs;
+  }
+
+  void review_pools(Millis now) {
+    for (const auto& [handle, running] : running_)
+      if (now >= running.began_ms + kLateMs) running.pool->doubt();
+    if (pools_.drop_ended(now)) room_ = std::max(kRunningAtFirst, running_.size());
+  }
+
+  /// Returns whether a further request may run.
+  bool make_room(Millis now) {
+    if (running_.size() == room_ && room_ < kRunningMax && now >= grown_ms_ + kGrowthPauseMs) {
+      ++room_;
+      grown_ms_ = now;
+    }
+    return running_.size() < room_;
   }
 
   /// Returns false when the thread should end.
@@ -106,21 +131,22 @@ class TransferThread {
     return !ends_;
   }
 
-  void start_waiting() {
-    const Millis now = steady_now_ms();
+  void start_waiting(Millis now) {
     for (; !waiting_.empty(); waiting_.pop_front()) {
       Waiting& next = waiting_.front();
       if (next.deadline_ms <= now) {
         finished_(next.id, make_error(Errc::timeout, "no answer in time"));
         continue;
       }
-      if (running_.size() >= kRunningMax) return;
+      if (!make_room(now)) return;
       next.request.timeout_ms = next.deadline_ms - now;
+      auto pool = pools_.pool_for(next.request, now);
       auto transfer = std::make_unique<Transfer>(std::move(next.request));
       CURL* handle = transfer->handle();
-      if (handle != nullptr && curl_easy_setopt(handle, CURLOPT_SHARE, pool_.get()) == CURLE_OK &&
+      if (handle != nullptr && pool->handle() != nullptr &&
+          curl_easy_setopt(handle, CURLOPT_SHARE, pool->handle()) == CURLE_OK &&
           curl_multi_add_handle(multi_, handle) == CURLM_OK)
-        running_.emplace(handle, Running{next.id, pool_, std::move(transfer)});
+        running_.emplace(handle, Running{next.id, now, std::move(pool), std::move(transfer)});
       else
         finished_(next.id, transfer->outcome(CURLE_FAILED_INIT));
     }
@@ -135,8 +161,8 @@ class TransferThread {
       const auto ended = running_.extract(message->easy_handle);
       auto result = ended.mapped().transfer->outcome(message->data.result);
       // libcurl keeps a silent HTTP/2 connection, and the idle ones may be as dead as this one.
-      if (message->data.result == CURLE_OPERATION_TIMEDOUT && ended.mapped().pool == pool_)
-        pool_ = make_connection_pool();
+      if (message->data.result == CURLE_OPERATION_TIMEDOUT) ended.mapped().pool->end();
+      if (suggests_a_move(result)) ended.mapped().pool->doubt();
       curl_multi_remove_handle(multi_, ended.key());
       finished_(ended.mapped().id, std::move(result));
       any = true;
@@ -146,7 +172,9 @@ class TransferThread {
 
   const Finished finished_;
   CURLM* multi_{nullptr};
-  ConnectionPool pool_;  // for new requests
+  ConnectionPools pools_;              // for new requests
+  std::size_t room_{kRunningAtFirst};  // for running requests
+  Millis grown_ms_{0};
   std::list<Waiting> waiting_;
   std::map<CURL*, Running> running_;
   std::mutex lock_;  // guards the next two members

@@ -5,10 +5,10 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
 #include "base/error_cause.h"
+#include "base/net/authorities.h"
 #include "base/regular_file.h"
 #include "base/uri.h"
 
@@ -18,11 +18,8 @@ namespace {
 
 constexpr long kRedirectsMax = 5;
 constexpr long kTcpProbeAfterSeconds = 30, kTcpProbeIntervalSeconds = 5;
-
-CURLcode limit_chain_depth(CURL*, void* context, void* depth) {
-  SSL_CTX_set_verify_depth(static_cast<SSL_CTX*>(context), *static_cast<const int*>(depth));
-  return CURLE_OK;
-}
+/// The connections of a burst share one lookup, and a service that has moved is found at once.
+constexpr long kKeepAddressSeconds = 1;
 
 /// libcurl has no code of its own for a server's TLS alert, and some versions have none for a bad
 /// key.
@@ -68,6 +65,7 @@ Transfer::Transfer(HttpRequest request) : request_(std::move(request)) {
   set(CURLOPT_USERAGENT, "Warren");
   set(CURLOPT_TIMEOUT_MS, static_cast<long>(std::max<Millis>(request_.timeout_ms, 1)));
   set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(request_.connect_timeout_ms));
+  set(CURLOPT_DNS_CACHE_TIMEOUT, kKeepAddressSeconds);
   set(CURLOPT_TCP_KEEPALIVE, 1L);  // keeps an idle connection open in firewalls
   set(CURLOPT_TCP_KEEPIDLE, kTcpProbeAfterSeconds);
   set(CURLOPT_TCP_KEEPINTVL, kTcpProbeIntervalSeconds);
@@ -112,23 +110,19 @@ void Transfer::set_address() {
 void Transfer::set_tls() {
   const config::ClientTls& tls = request_.tls;
   // libcurl would wait for a FIFO beyond any timeout. It reports a missing file by itself.
-  for (const std::string* path : {&tls.ca_file, &tls.cert_file, &tls.key_file}) {
+  for (const std::string* path : {&tls.cert_file, &tls.key_file}) {
     if (refused_ != CURLE_OK || ::access(path->c_str(), F_OK) != 0) continue;
     const auto regular = check_regular_file(*path);
     if (regular || (request_.url.starts_with("http:") && !request_.follow_redirects)) continue;
-    refused_ = path == &tls.ca_file ? CURLE_SSL_CACERT_BADFILE : CURLE_SSL_CERTPROBLEM;
-    fmt::format_to_n(detail_.data(), detail_.size() - 1, "{} cannot be used: {}", *path,
-                     regular.error().text);
+    refuse_file(CURLE_SSL_CERTPROBLEM, *path, regular.error());
   }
   set(CURLOPT_SSL_VERIFYPEER, tls.verify_peer ? 1L : 0L);
   set(CURLOPT_SSL_VERIFYHOST, tls.verify_peer ? 2L : 0L);
-  if (!tls.ca_file.empty()) {
-    set(CURLOPT_CAINFO, tls.ca_file.c_str());
-    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));  // the system's are no longer trusted
-    set(CURLOPT_CA_CACHE_TIMEOUT, 0L);                       // a renewed file counts at once
-  } else if (const char* bundle = std::getenv("SSL_CERT_FILE"); bundle != nullptr && *bundle != 0) {
-    set(CURLOPT_CAINFO, bundle);  // OpenSSL reads this variable by itself, but libcurl does not.
-  }
+  // libcurl would parse the authorities for each connection. It gets them from prepare_tls().
+  set(CURLOPT_CAINFO, static_cast<const char*>(nullptr));
+  set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  set(CURLOPT_SSL_CTX_FUNCTION, &Transfer::prepare_tls);
+  set(CURLOPT_SSL_CTX_DATA, this);
   set_text(CURLOPT_SSLCERT, tls.cert_file);
   set_text(CURLOPT_SSLKEY, tls.key_file);
   set(CURLOPT_KEYPASSWD, tls.key_password.c_str());  // also if empty, so that nothing prompts
@@ -142,10 +136,25 @@ void Transfer::set_tls() {
   }
   set_text(CURLOPT_SSL_CIPHER_LIST, of_tls12);
   set_text(CURLOPT_TLS13_CIPHERS, of_tls13);
-  if (tls.depth) {
-    set(CURLOPT_SSL_CTX_FUNCTION, &limit_chain_depth);
-    set(CURLOPT_SSL_CTX_DATA, &*tls.depth);
-  }
+}
+
+/// libcurl calls this for each new connection.
+CURLcode Transfer::prepare_tls(CURL*, void* context, void* self) {
+  auto& transfer = *static_cast<Transfer*>(self);
+  const config::ClientTls& tls = transfer.request_.tls;
+  if (!tls.verify_peer) return CURLE_OK;
+  auto* rules = static_cast<SSL_CTX*>(context);
+  if (tls.depth) SSL_CTX_set_verify_depth(rules, *tls.depth);
+  // A trusted certificate need not be a root, as is usual with libcurl.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(rules), X509_V_FLAG_PARTIAL_CHAIN);
+  if (const auto done = net::trust_authorities(rules, tls.ca_file); !done)
+    transfer.refuse_file(CURLE_SSL_CACERT_BADFILE, tls.ca_file, done.error());
+  return transfer.refused_;
+}
+
+void Transfer::refuse_file(CURLcode code, const std::string& path, const Error& error) {
+  refused_ = code;
+  refused_file_ = fmt::format("{} cannot be used: {}", path, error.text);
 }
 
 std::size_t Transfer::received(char* data, std::size_t size, std::size_t count, void* self) {
@@ -158,6 +167,8 @@ std::size_t Transfer::received(char* data, std::size_t size, std::size_t count, 
 }
 
 Result<HttpResponse> Transfer::outcome(CURLcode code) {
+  if (!refused_file_.empty())
+    return make_error(Errc::unavailable, refused_file_, Cause::bad_certificate);
   if (refused_ != CURLE_OK) code = refused_;
   if (too_large_ || code == CURLE_FILESIZE_EXCEEDED)
     return make_error(Errc::exhausted,

@@ -38,6 +38,8 @@ class Transfer {
   void set_text(CURLoption option, const std::string& text);
   void set_address();
   void set_tls();
+  static CURLcode prepare_tls(CURL*, void* context, void* self);
+  void refuse_file(CURLcode code, const std::string& path, const Error& error);
   static void append(TextList& list, const std::string& text);
   static std::size_t received(char* data, std::size_t size, std::size_t count, void* self);
 
@@ -45,6 +47,7 @@ class Transfer {
   std::string body_;
   bool too_large_{false};
   CURLcode refused_{CURLE_OK};
+  std::string refused_file_;  // the cause, if a file of TLS cannot be used
   std::array<char, CURL_ERROR_SIZE> detail_{};
   TextList headers_, connect_to_;
   std::unique_ptr<CURL, Release> easy_;  // the last, because it points to the members above

@@ -15,6 +15,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 
+    def setup(self):
+        super().setup()
+        self.server.service.connections.append(self.connection)
+
     def do_GET(self):
         self._serve(urllib.parse.urlsplit(self.path).query)
 
@@ -53,6 +57,7 @@ class WebService:
 
     def __init__(self, answer, certificate=None, client_ca=None):
         self.answer, self.asked, self.port = answer, [], free_port()
+        self.connections = []
         self.url = f"{'https' if certificate else 'http'}://127.0.0.1:{self.port}"
         self._server = _Server(("127.0.0.1", self.port), _Handler)
         self._server.service = self

@@ -1,5 +1,7 @@
 """The requests to an HTTP authentication backend, and the meaning of its answers."""
 
+import shutil
+import subprocess
 import threading
 
 from auth_server import WebService
@@ -105,3 +107,45 @@ def test_waiting_logins_do_not_delay_the_checks_of_a_connected_client(env):
         waiting.start_ok("u", "pw")
     until(lambda: len(service.asked) >= before + 256, "all connections to the service are in use")
     ch.declare("checked")
+
+
+@case(node="own", oracle=False, reason="the number of connections is our own")
+def test_a_storm_of_logins_reuses_its_connections(env):
+    service = _start(env, "storm", "auth_http.request_timeout = 600000\n")
+    together, rounds = threading.Barrier(64), 5
+    env.undo(together.abort)
+    service.answer = lambda _: (together.wait(), "allow")[1]
+    clients = [env.wire() for _ in range(rounds * together.parties)]
+    for client in clients:
+        client.start()
+    for first in range(0, len(clients), together.parties):
+        for client in clients[first:first + together.parties]:
+            client.start_ok(f"user{clients.index(client)}", "pw")
+        for client in clients[first:first + together.parties]:
+            client.expect(0, "connection.tune")
+    # On a slow machine, the node may replace all its connections once.
+    assert len(service.connections) <= 2 * together.parties, len(service.connections)
+
+
+@case(node="own", oracle=False, reason="3.10.8 does not know the system's authorities",
+      table={"bundle": "SSL_CERT_FILE", "folder": "SSL_CERT_DIR"})
+def test_changes_of_the_system_authorities_count_without_a_restart(env, variable):
+    node = env.node = env.suite.nodes.make(env.name("system"))
+    certify(node.folder, "ca", "/CN=ca")
+    certify(node.folder, "server", "/CN=server", "IP:127.0.0.1")
+    service = WebService(lambda _: (200, "allow", ("Connection", "close")), node.folder / "server")
+    env.undo(service.close)
+    env.undo(node.stop)
+    trusted = node.folder / "trusted"
+    trusted.mkdir()
+    node.env[variable] = str(trusted if variable == "SSL_CERT_DIR" else trusted / "ca.pem")
+    node.config_path.write_text("auth_backends.1 = http\n" + SHORT_OUTAGE_WAIT + service.auth_settings())
+    node.start()
+    for user in ("first", "second"):
+        with closes_connection(541):
+            env.conn(user=user, password="pw")
+        shutil.copy(node.folder / "ca.pem", trusted)
+        subprocess.run(["openssl", "rehash", trusted], check=True)
+        env.conn(user=user, password="pw").close()
+        for file in trusted.iterdir():
+            file.unlink()

@@ -1,0 +1,1 @@
+warren_test(outbound_test DEPS warren_outbound)
