@@ -15,14 +15,6 @@ Result<std::shared_ptr<CertificateWatcher>> CertificateWatcher::start(boost::asi
                                                                       Logger& log) {
   std::shared_ptr<CertificateWatcher> watcher(new CertificateWatcher(io, std::move(options), log));
   auto context = make_listed_context(watcher->options_);
-  if (!context && watcher->options_.revocation.check != RevocationCheck::none) {
-    // A failed download must not keep the node from starting.
-    TlsOptions lenient = watcher->options_;
-    lenient.revocation.skips_unusable = true;
-    const Error fault = std::exchange(context, make_listed_context(lenient)).error();
-    if (context)
-      log.warning(LogArea::general, "a TLS port starts without some lists: {}", fault.text);
-  }
   if (!context) return context.error();
   watcher->context_ = std::move(*context);
   watcher->wait();
@@ -30,8 +22,7 @@ Result<std::shared_ptr<CertificateWatcher>> CertificateWatcher::start(boost::asi
 }
 
 std::string CertificateWatcher::file_times() const {
-  return modification_times({options_.cert_file, options_.key_file, options_.ca_file}) +
-         revocation_times(options_.revocation);
+  return modification_times({options_.cert_file, options_.key_file, options_.ca_file});
 }
 
 void CertificateWatcher::wait() {
@@ -58,19 +49,20 @@ CertificateWatcher::Files CertificateWatcher::read_files(const std::string& know
   return files;
 }
 
-/// Only some of the files may have been replaced so far, so the next change is tried again.
+/// Files that cannot be used are tried at each check, because the cause may lie outside them.
 void CertificateWatcher::take(Files files) {
   if (!files.context) return;
-  times_ = std::move(files.times);
   auto& context = *files.context;
-  if (!context)
-    return log_.warning(LogArea::general,
-                        "the certificate's files have changed and cannot be used: {}",
-                        context.error().text);
+  if (!context) {
+    if (std::exchange(refused_times_, files.times) != files.times)
+      log_.warning(LogArea::general, "the certificate's files have changed and cannot be used: {}",
+                   context.error().text);
+    return;
+  }
+  times_ = std::move(files.times);
   context_ = std::move(*context);
-  log_.info(LogArea::general, "new TLS connections get the renewed certificate in {}{}",
-            options_.cert_file,
-            options_.revocation.paths.empty() ? "" : ", and the current revocation lists");
+  log_.info(LogArea::general, "new TLS connections get the renewed certificate in {}",
+            options_.cert_file);
 }
 
 }  // namespace warren::net

@@ -42,7 +42,8 @@ class CertificateWatcher : public std::enable_shared_from_this<CertificateWatche
   const TlsOptions options_;
   Logger& log_;
   boost::asio::steady_timer timer_;
-  std::string times_;  // at the last check
+  std::string times_;  // of the files in use
+  std::string refused_times_;
   std::shared_ptr<TlsContext> context_;
   std::future<Files> reading_;  // destroyed first, because its thread uses the options
 };

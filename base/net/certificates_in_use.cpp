@@ -1,6 +1,8 @@
 #include "base/net/certificates_in_use.h"
 
-#include <filesystem>
+#include <fmt/core.h>
+#include <sys/stat.h>
+
 #include <utility>
 
 #include "base/regular_file.h"
@@ -42,9 +44,10 @@ Result<std::shared_ptr<TlsContext>> make_listed_context(const TlsOptions& option
 std::string modification_times(std::initializer_list<std::string> paths) {
   std::string times;
   for (const std::string& file : paths) {
-    std::error_code missing;
-    const auto changed = std::filesystem::last_write_time(file, missing);
-    times += std::to_string(missing ? 0 : changed.time_since_epoch().count()) + " ";
+    struct stat facts {};
+    if (::stat(file.c_str(), &facts) != 0) facts = {};
+    times += fmt::format("{}.{} {} {}\n", facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec,
+                         facts.st_size, facts.st_ino);
   }
   return times;
 }

@@ -40,7 +40,7 @@ class CertificatesInUse {
 /// the files change. Errors: as TlsContext::make.
 Result<std::shared_ptr<TlsContext>> make_listed_context(const TlsOptions& options);
 
-/// Returns a text that changes when one of the files is written or replaced.
+/// Returns a text that changes when one of the files is written, replaced or given other rights.
 std::string modification_times(std::initializer_list<std::string> paths);
 
 }  // namespace warren::net

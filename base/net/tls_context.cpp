@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/net/authorities.h"
+#include "base/net/peer_check.h"
 #include "base/regular_file.h"
 
 namespace warren::net {
@@ -61,7 +62,7 @@ Result<void> load_authorities(SSL_CTX* context, const TlsOptions& options) {
   const bool serves = options.role == TlsRole::server;
   if (options.ca_file.empty() && (serves || !options.verify_peer)) return {};
   // Revocation lists are added to the context's store, which therefore cannot be a shared one.
-  if (!serves && options.revocation.check == RevocationCheck::none) {
+  if (!serves) {
     if (const auto done = trust_authorities(context, options.ca_file); !done)
       return unusable(options, "cacertfile", options.ca_file, done.error().text);
   } else if (SSL_CTX_load_verify_file(context, options.ca_file.c_str()) != 1) {
@@ -159,12 +160,10 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make(const TlsOptions& options) 
     if (auto done = check_files(options); !done) return done.error();
     if (auto done = load_own_certificate(raw, options); !done) return done.error();
     if (auto done = load_authorities(raw, options); !done) return done.error();
-    if (options.verify_peer)
-      if (auto done = load_revocation_lists(SSL_CTX_get_cert_store(raw), options.revocation); !done)
-        return done.error();
   }
   if (auto done = limit_versions_and_ciphers(raw, options); !done) return done.error();
   set_rules(raw, options);
+  if (options.role == TlsRole::server && options.verify_peer) check_peers(raw, options);
   return context;
 }
 

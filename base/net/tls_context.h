@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/net/revocation_lists.h"
 #include "base/result.h"
 
 struct ssl_st;
@@ -17,7 +16,16 @@ struct ssl_ctx_st;
 
 namespace warren::net {
 
+class RevocationStore;
+
 enum class TlsRole : std::uint8_t { client, server };
+
+enum class RevocationCheck : std::uint8_t {
+  none,
+  best_effort,  ///< a certificate that a list names is refused, and no list needs to be current
+  peer,         ///< the peer's own certificate needs a current list that does not name it
+  chain,        ///< so does each authority between it and the root
+};
 
 /// The files are in PEM form, and an empty name means that there is none.
 struct TlsOptions {
@@ -40,7 +48,8 @@ struct TlsOptions {
   std::string application_protocol;  ///< offered by a client with ALPN
   /// Both sides prove a PresharedKey, and no certificate is trusted or offered.
   bool preshared{false};
-  RevocationOptions revocation{};  ///< has no effect without `verify_peer`
+  RevocationCheck revocation{RevocationCheck::none};  ///< of a server with `verify_peer`
+  RevocationStore* revocation_lists{nullptr};  ///< must outlive the context and its connections
 };
 
 struct PresharedKey {

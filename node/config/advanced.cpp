@@ -130,10 +130,27 @@ class Translator {
       }
       if (auto done = application(app.items[0].text, app.items[1]); !done) return done.error();
     }
+    if (const Term* lost = unread_revocation_check(all)) return misplaced("crl_check", *lost);
     return std::move(out_);
   }
 
  private:
+  /// Finds a `crl_check`, at any depth, that has become no line. The loader judges the others.
+  const Term* unread_revocation_check(const Term& term) const {
+    if (term.is_tuple(2) && term.items[0].text == "crl_check" && term.items[1].text != "false") {
+      const bool is_read = std::ranges::any_of(out_.lines, [&](const auto& one) {
+        return one.key.ends_with(".crl_check") && one.line == term.items[1].line && one.value == term.items[1].text;
+      });
+      return is_read ? nullptr : &term;
+    }
+    for (const Term& item : term.items)
+      if (const Term* found = unread_revocation_check(item)) return found;
+    return nullptr;
+  }
+  Error misplaced(const std::string& key, const Term& at) const {
+    return make_error(Errc::unsupported, fmt::format("{}:{}: {} would have no effect in this place. Move it into "
+                                                     "rabbit's ssl_options", file_, at.line, key));
+  }
   Error wrong(const Term& at, std::string_view what) const {
     return make_error(Errc::invalid_argument, fmt::format("{}:{}: {}", file_, at.line, what));
   }
@@ -198,6 +215,9 @@ class Translator {
 
   /// RabbitMQ starts with settings that it does not know. Here a slip of the pen stops the start, the rest is told.
   Result<void> unknown(const std::string& key, const Term& at) {
+    const std::string& value = at.items[1].text;
+    if ((key == "verify" && value == "verify_peer") || (key == "fail_if_no_peer_cert" && value == "true"))
+      return misplaced(key, at);
     const std::string near = nearest_key(key);
     if (near.empty()) {
       note(at, fmt::format("{} is not known here and has no effect", key));

@@ -60,8 +60,10 @@ TlsSettings listener_tls(const Config& config, const std::string& prefix) {
   take_list("versions.$num", out.versions);
   take_list("ciphers.$num", out.ciphers);
   if (const std::string check = config.get_string("ssl_options.crl_check"); check != "false") {
-    // The other ports may have other authorities, so they demand no current list.
-    out.crl_check = prefix == "ssl_options." ? check : "best_effort";
+    // An outdated list must not lock operators out, and another authority may have no lists.
+    const bool is_like_amqp =
+        !is_http && out.ca_file == config.get_string("ssl_options.cacertfile");
+    out.crl_check = is_like_amqp ? check : "best_effort";
     out.crl_paths.clear();
     for (const auto& [number, path] : config.get_all("ssl_options.crl_sources.$num.path"))
       out.crl_paths.push_back(path.text);

@@ -99,6 +99,9 @@ std::string fault_of_unread(const Config& config, const UnreadSetting& setting,
     return "there is no trust store. Put the certificates to trust into ssl_options.cacertfile, "
            "and set ssl_options.verify = verify_peer and ssl_options.fail_if_no_peer_cert = true";
   if (setting.value == "false") return {};
+  // The first patterns are those of plugins and backends that are off.
+  if (!matches_any("web_*.ssl.*|auth_*", key) && key.ends_with(".crl_check"))
+    return "revocation lists are checked only with ssl_options.crl_check";
   if (key.starts_with("management.restrictions."))
     return "the restrictions of this server are management.restrictions.operator_policy_changes."
            "disabled and management.restrictions.quorum_queue_replica_operations.disabled";

@@ -7,6 +7,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/net/tls.h"
+#include "node/runtime/revocation_watch.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -156,6 +157,11 @@ void certificates(AdminCall& call) {
   call.sink->done(json::object{{"certificates", std::move(out)}});
 }
 
+void list_revocation_lists(AdminCall& call) {
+  for (const json::object& row : revocation_list_rows()) call.sink->row(row);
+  done(call);
+}
+
 }  // namespace
 
 void add_host_methods(AdminTable& table) {
@@ -167,6 +173,7 @@ void add_host_methods(AdminTable& table) {
   table["tls_versions"] = reading(Needs::nothing, tls_versions);
   table["cipher_suites"] = reading(Needs::nothing, cipher_suites);
   table["certificates"] = reading(Needs::nothing, certificates);
+  table["list_revocation_lists"] = reading(Needs::nothing, list_revocation_lists);
 }
 
 }  // namespace warren::server

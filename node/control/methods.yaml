@@ -570,6 +570,9 @@ actions:
   certificates:
     result: '{"certificates":[listener of §3.1 + "certfile","cacertfile" as PEM text]}, a row per listener with
       TLS, also the one between nodes'
+  list_revocation_lists:
+    result: rows {file, state, reason, issuer, kind, number, entries, this_update, next_update}; an unreadable
+      file has only the first three
   log_location:
     arguments: '`all`'
     result: '{"locations":[…]}'

@@ -12,6 +12,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/net/revocation_store.h"
 #include "base/regular_file.h"
 
 namespace warren::server {
@@ -60,7 +61,8 @@ net::TlsOptions listener_tls_options(const config::TlsSettings& settings) {
           .ciphers = settings.ciphers,
           .honor_cipher_order = settings.honor_cipher_order,
           .many_connections = true,
-          .revocation = {revocation_check_of(settings.crl_check), settings.crl_paths}};
+          .revocation = revocation_check_of(settings.crl_check),
+          .revocation_lists = &net::RevocationStore::of_process()};
 }
 
 TlsFacts connection_facts(const TlsFilter& tls) {

@@ -4,26 +4,19 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "cluster/transport/sockets/encryption.h"
-#include "cluster/transport/sockets/peer_revocation.h"
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/config/node_env.h"
-#include "node/config/settings.h"
 
 namespace warren::server {
 
 /// Errors: as transport::configure_encryption().
-inline Result<void> set_up_link_encryption(const config::NodeEnv& node,
-                                           const config::TlsSettings& tls, Logger& log) {
+inline Result<void> set_up_link_encryption(const config::NodeEnv& node, Logger& log) {
   const auto environment = config::process_environment();
   const auto value_of = [&](const std::string& name) {
     return config::look_up(environment, node, name).value_or("");
   };
   if (auto configured = transport::configure_encryption(value_of); !configured) return configured;
   const transport::EncryptionPolicy policy = transport::encryption_policy();
-  if (policy.verifies_certificates && !tls.crl_check.empty())
-    if (auto read = transport::PeerRevocation::of_process().use_lists(tls.crl_paths); !read)
-      log.warning(LogArea::cluster, "the inter-node port starts without some lists: {}",
-                  read.error().text);
   if (policy.verifies_certificates)
     log.info(LogArea::cluster,
              "connections of other nodes and of the tools must use TLS, certificate {}",

@@ -15,6 +15,7 @@
 #include "node/runtime/foreign_data.h"
 #include "node/runtime/inter_node_port.h"
 #include "node/runtime/link_encryption.h"
+#include "node/runtime/revocation_watch.h"
 #include "node/runtime/rename_guard.h"
 #include "node/runtime/reset_guard.h"
 #include "node/runtime/service_notice.h"
@@ -164,7 +165,8 @@ Result<void> Node::prepare() {
   transport::ControlServerOptions& options = *port_options;
   cookie_ = options.cookies.front();
 
-  if (auto set_up = set_up_link_encryption(config_.env(), settings_.tls, *log_); !set_up) return set_up;
+  if (auto set_up = set_up_link_encryption(config_.env(), *log_); !set_up) return set_up;
+  open_revocation_lists(config_, *log_);
   if (auto same = check_host_not_renamed(config_.env(), !settings_.definitions.empty(), *log_); !same) return same;
   if (auto loaded = load_identity(); !loaded) return loaded;
   timeline = TimelineService::open(*this);

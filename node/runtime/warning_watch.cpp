@@ -20,6 +20,7 @@
 #include "node/runtime/kept_stores.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
+#include "node/runtime/revocation_watch.h"
 #include "node/runtime/shared_settings.h"
 
 namespace warren::server {
@@ -229,6 +230,7 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
     if (shortages_.pending.is_ready()) shortages_.found = shortages_.pending.take();
     NodeWarnings all = shortages_.found;
     all.merge(certificate_warnings(self(), certificates_.expiries, node_.loop().wall_ms()));
+    all.merge(revocation_.tick(self(), node_.log()));
     compare_settings(all);
     log_own(all);
     for (const auto& [name, report] : members_)
@@ -261,6 +263,7 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
     std::weak_ptr<const void> app;  ///< a job never ends once its app has stopped
     NodeWarnings found;
   } shortages_;
+  RevocationWatch revocation_;
   std::map<std::string, MemberReport> members_;
   std::map<NodeWarning, Millis> log_at_;
 };

@@ -22,9 +22,10 @@ inline constexpr const char* kSettingDiffers = "setting_differs";
 inline constexpr const char* kDescriptorsLow = "descriptors_low";
 inline constexpr const char* kInodesLow = "inodes_low";
 inline constexpr const char* kStoreKept = "store_kept";
-inline constexpr std::array kWarningKinds{kCertificateExpired, kCertificateExpiring,
-                                          kSettingDiffers,     kDescriptorsLow,
-                                          kInodesLow, kStoreKept, kRevocationListMissing, kRevocationListExpiring, kRevocationListUnused};
+inline constexpr std::array kWarningKinds{
+    kCertificateExpired,  kCertificateExpiring, kSettingDiffers,        kDescriptorsLow,
+    kInodesLow,           kStoreKept,           kRevocationListMissing, kRevocationListExpiring,
+    kRevocationListUnused};
 
 class WarningWatch {
  public:

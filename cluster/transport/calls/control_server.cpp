@@ -22,7 +22,6 @@
 #include "cluster/transport/sockets/inter_node_acceptor.h"
 #include "cluster/transport/sockets/grpc_common.h"
 #include "cluster/transport/sockets/node_registry.h"
-#include "cluster/transport/sockets/peer_revocation.h"
 #include "cluster/transport/sockets/renewal_status.h"
 #include "cluster/transport/sockets/tls.h"
 #include "proto/control.grpc.pb.h"
@@ -344,7 +343,6 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
     return make_error(Errc::io, fmt::format("gRPC does not start on {}", where));
   impl_->port = *bound;
   RenewalStatus::of_process().log_to(&impl_->log);
-  PeerRevocation::of_process().log_to(&impl_->log);
   impl_->door->start(std::move(acceptors), peer_hooks_of(chosen.modules));
   return impl_->port;
 }
@@ -352,7 +350,6 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
 void ControlServer::stop(Millis grace_ms) {
   if (impl_->server == nullptr) return;
   RenewalStatus::of_process().log_to(nullptr);
-  PeerRevocation::of_process().log_to(nullptr);
   impl_->door->stop();
   impl_->service->close();
   impl_->server->Shutdown(std::chrono::system_clock::now() + std::chrono::milliseconds(grace_ms));

@@ -5,15 +5,26 @@
 #include <grpcpp/security/tls_certificate_provider.h>
 #include <grpcpp/security/tls_credentials_options.h>
 
+#include "base/net/revocation_store.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "cluster/transport/sockets/node_certificate.h"
-#include "cluster/transport/sockets/peer_revocation.h"
 #include "cluster/transport/sockets/tls_files.h"
 
 namespace warren::transport {
 namespace {
 
 namespace tls = grpc::experimental;
+
+bool checks_revocation_lists() {
+  return net::RevocationStore::of_process().is_on() && encryption_policy().verifies_certificates;
+}
+
+/// Returns why the revocation lists refuse the certificate of `whom`, or an empty text.
+std::string refusal_by_lists(std::string_view whom, const std::string& pem_chain) {
+  if (!checks_revocation_lists()) return {};
+  const std::string_view why = net::RevocationStore::of_process().judge_node(pem_chain, std::time(nullptr));
+  return why.empty() ? "" : std::string(whom) + "'s TLS certificate " + std::string(why);
+}
 
 class PinVerifier final : public tls::ExternalCertificateVerifier {
  public:
@@ -23,9 +34,10 @@ class PinVerifier final : public tls::ExternalCertificateVerifier {
               grpc::Status* verdict) override {
     const grpc::string_ref pem = request->peer_cert();
     const grpc::string_ref chain = request->peer_cert_full_chain();
-    if (PeerRevocation::of_process().is_revoked(std::string(pem.begin(), pem.end()) +
-                                                std::string(chain.begin(), chain.end())))
-      *verdict = {grpc::StatusCode::UNAUTHENTICATED, "the node's TLS certificate is revoked"};
+    const std::string refusal =
+        refusal_by_lists("the node", std::string(pem.begin(), pem.end()) + std::string(chain.begin(), chain.end()));
+    if (!refusal.empty())
+      *verdict = {grpc::StatusCode::UNAUTHENTICATED, refusal};
     else if (!pin_->accept(certificate_digest(std::string_view(pem.data(), pem.size()))))
       *verdict = {grpc::StatusCode::UNAUTHENTICATED, "the node's TLS certificate has changed"};
     return true;  // the verdict is complete
@@ -94,14 +106,16 @@ Wire wire_of(const grpc::AuthContext* context) {
 }
 
 Result<> check_revocation(const grpc::CallbackServerContext& call) {
-  if (!PeerRevocation::of_process().has_lists()) return {};
+  if (!checks_revocation_lists()) return {};
   const auto context = call.auth_context();
   if (context == nullptr) return {};
   std::string chain;
   for (const char* part : {GRPC_X509_PEM_CERT_PROPERTY_NAME, GRPC_X509_PEM_CERT_CHAIN_PROPERTY_NAME})
     for (const grpc::string_ref& pem : context->FindPropertyValues(part)) chain.append(pem.data(), pem.size());
-  if (!PeerRevocation::of_process().is_revoked(chain)) return {};
-  return make_error(Errc::unsupported, "the caller's TLS certificate is revoked");
+  if (chain.empty()) return {};  // The caller checks whether the connection may be without TLS.
+  const std::string refusal = refusal_by_lists("the caller", chain);
+  if (refusal.empty()) return {};
+  return make_error(Errc::unsupported, refusal);
 }
 
 }  // namespace warren::transport

@@ -46,13 +46,15 @@ TEST_F(ListenerTlsTest, AListenerWithItsOwnCertificateInheritsNothing) {
   EXPECT_TRUE(tls_for("https/prometheus", "prometheus.ssl.certfile = /own\n") == own);
 }
 
-TEST_F(ListenerTlsTest, OnlyThePortsOfSslOptionsDemandACurrentRevocationList) {
+TEST_F(ListenerTlsTest, OnlyClientPortsWithTheMainAuthoritiesDemandACurrentRevocationList) {
   const std::string source =
       "ssl_options.crl_sources.0 = dir\nssl_options.crl_sources.0.path = /lists\n";
   const std::string lines = source + "ssl_options.crl_check = true\n";
   EXPECT_EQ(tls_for("mqtt/ssl", lines).crl_check, "true");
   EXPECT_EQ(tls_for("https/web-mqtt", lines).crl_paths, std::vector<std::string>{"/lists"});
-  const TlsSettings own = tls_for("https/web-stomp", lines + "web_stomp.ssl.certfile = /own\n");
+  EXPECT_EQ(tls_for("https/web-mqtt", lines).crl_check, "true");
+  EXPECT_EQ(tls_for("https", lines).crl_check, "best_effort");
+  const TlsSettings own = tls_for("https/web-stomp", lines + "web_stomp.ssl.cacertfile = /own\n");
   EXPECT_EQ(own.crl_check, "best_effort");
   EXPECT_EQ(own.crl_paths, std::vector<std::string>{"/lists"});
   EXPECT_EQ(tls_for("amqp/ssl", source).crl_check, "");

@@ -1,0 +1,36 @@
+#pragma once
+// Keeps the process's store of revocation lists up to date, and tells the operator of its state.
+// Owner: the loop's thread.
+
+#include <boost/json/object.hpp>
+#include <future>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "base/net/revocation_report.h"
+#include "cluster/transport/calls/warning_board.h"
+#include "node/config/config.h"
+
+namespace warren::server {
+
+/// Reads the lists that the settings name. A faulty file stops no start.
+/// Requires: the encryption between nodes is configured, and no port is open yet.
+void open_revocation_lists(const config::Config& config, Logger& log);
+
+/// The rows of the control method list_revocation_lists.
+std::vector<boost::json::object> revocation_list_rows();
+
+transport::NodeWarnings revocation_warnings(const net::RevocationReport& report,
+                                            const std::string& self, std::time_t now);
+
+class RevocationWatch {
+ public:
+  /// Lets another thread look at the files, and returns the warnings of its last look.
+  transport::NodeWarnings tick(const std::string& self, Logger& log);
+
+ private:
+  std::future<bool> reading_;
+};
+
+}  // namespace warren::server
