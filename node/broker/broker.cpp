@@ -308,6 +308,7 @@ void Broker::tick() {
   holding_.declare_missing_queues();
   if (!booting_) queue_deleter_.vacancies().tick();
   queue_deleter_.inquiries().tick();
+  queue_deleter_.notices().tick();
   clients_.quotas().on_time();
   alarms_.holds().tick();
   clients_.owners().peer_queues.tick();

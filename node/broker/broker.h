@@ -306,7 +306,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void size_changed(metadata::QueueUid uid) override;
   std::shared_ptr<QueueEndpoint> find_vacancy(metadata::QueueUid uid) override { return queue_deleter_.vacancies().find(uid); }
   void may_owe(metadata::QueueUid uid) override { queue_deleter_.inquiries().note_debtor(uid); }
-  void takes_over(metadata::QueueUid uid) override { queue_deleter_.debts().on_takeover(uid); }
+  bool may_have_missed_deletion(const metadata::QueueDef& def) const override { return queue_deleter_.notices().may_have_missed(def); }
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
   PublishDigest digest_of(const MessageView& message, PublisherTraits traits) const override {

@@ -52,7 +52,7 @@ bool Broker::on_usage(pipe::MemberId member, std::string_view report) {
 
 void Broker::count_debts(std::string_view removal, std::function<void(std::uint64_t)> done) {
   const auto command = metadata::decode_command(removal);
-  if (!command) return done(0);
+  if (!command || queue_deleter_.notices().note(*command)) return done(0);
   queue_deleter_.inquiries().answer(*command, [done = std::move(done)](DebtCount count) { done(count.encode()); });
 }
 

@@ -68,7 +68,10 @@ bool Queues::is_standby() const { return links_.owner.site_role() == metadata::S
 
 /// A node that has not heard of a switchover still has clients, and their messages would not be
 /// copied. Dead letters and delayed messages are taken, because they have left their sources.
-bool Queues::refuses_client(const PublishBatch& batch, std::span<const RecordRef> records) const {
+bool Queues::refuses_client(const metadata::QueueDef& def, const PublishBatch& batch,
+                            std::span<const RecordRef> records) const {
+  if (links_.owner.may_have_missed_deletion(def)) [[unlikely]]
+    return true;
   if (links_.owner.site_role() == metadata::SiteRole::primary) [[likely]]
     return false;
   if (batch.terms && batch.terms->transfer && !is_link_source(batch.terms->transfer->source))

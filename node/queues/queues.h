@@ -215,7 +215,8 @@ class Queues final : public QueueHost,
     return holder < kHoldersPerSession ? links_.self : contacts_.member_of(holder);
   }
   Millis default_grace_ms() const override { return links_.options.consumer_grace_ms; }
-  bool refuses_client(const PublishBatch& batch, std::span<const RecordRef> records) const override;
+  bool refuses_client(const metadata::QueueDef& def, const PublishBatch& batch,
+                      std::span<const RecordRef> records) const override;
   MemoryAccount* delayed_messages_account() override {
     return &links_.node_memory.account(MemoryUse::delayed_messages);
   }

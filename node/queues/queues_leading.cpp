@@ -138,7 +138,6 @@ std::shared_ptr<ServedQueue> Queues::make_led_queue(metadata::QueueUid uid, std:
   figures_changed(uid);
   links_.stores.attach_queue(uid, queue);
   may_owe(uid);
-  links_.owner.takes_over(uid);
   return queue;
 }
 

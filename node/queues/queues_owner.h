@@ -61,8 +61,9 @@ class QueuesOwner {
   virtual void size_changed(metadata::QueueUid) = 0;
   /// As TransferHost::may_owe.
   virtual void may_owe(metadata::QueueUid uid) = 0;
-  /// This node has begun to take a replicated queue over, and has not pumped it yet.
-  virtual void takes_over(metadata::QueueUid uid) = 0;
+  /// Whether the deletion of the queue was about to be proposed, and this node cannot know the
+  /// outcome.
+  virtual bool may_have_missed_deletion(const metadata::QueueDef& def) const = 0;
   /// Nobody needs the queue any more: it may be deleted.
   virtual void unused(metadata::QueueUid uid) = 0;
   /// Whether the deletion of the queue waits for its dead letters.

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/bound.h"
-#include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/deletion/route_sources.h"
 #include "node/broker/obeyed_settings.h"
@@ -22,8 +21,6 @@ constexpr WorkUnits kDebtorVisitCost = kMicrosecondOfWork;
 constexpr Millis kPingPatienceMs = 3'000;
 /// The shipped value outlasts an election.
 constexpr Bound<Millis> kSourcePatienceMs{"patience with a silent source", 10'000, 1'000};
-/// A leader postpones its commits only for some seconds after an announcement.
-constexpr Bound<Millis> kPromptAnnouncementMs{"prompt announcement", 1'000, 1};
 /// With more queues that lack a leader, one of them is assumed to be a source.
 constexpr Bound<std::size_t> kLeaderlessVisitsMax{"visited leaderless queues", 1'024, 16};
 
@@ -183,61 +180,7 @@ bool DebtInquiries::has_unserved_source(const metadata::DeleteQueue& deletion) c
          });
 }
 
-void DebtInquiries::announce(const std::vector<metadata::QueueUid>& uids,
-                             std::function<void(const std::set<metadata::QueueUid>&)> done) {
-  const QueueDebts& debts = broker_.queue_deleter().debts();
-  std::set<metadata::QueueUid> owing;
-  std::vector<metadata::QueueUid> doubted;
-  std::set<std::uint64_t> holders;
-  for (const auto uid : uids) {
-    const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
-    if (def == nullptr) continue;
-    // A copy that has missed the renaming would still take commits if it became the leader.
-    const bool is_replicated_remainder = def->moves() && metadata::is_remainder(*def);
-    if (!is_replicated_remainder && !debts.may_remain(*def)) continue;
-    if (!is_replicated_remainder && debts.needs_remainder(uid)) {
-      owing.insert(uid);
-    } else if (def->moves() || def->home != broker_.options().self) {
-      doubted.push_back(uid);
-      holders.insert(def->replicas.begin(), def->replicas.end());
-      if (!def->moves()) holders.insert(def->home);
-    }
-  }
-  holders.erase(broker_.options().self);
-  const auto decide = [this, owing, doubted, done = std::move(done),
-                       since = broker_.steady_ms()](DebtCount clear) {
-    std::set<metadata::QueueUid> remaining = owing;
-    if (!clear.is_complete || clear.count != doubted.size() ||
-        broker_.steady_ms() - since > kPromptAnnouncementMs)
-      for (const auto uid : doubted)
-        if (const auto* def = broker_.catalogue().find_queue(uid);
-            def != nullptr && !metadata::is_remainder(*def))
-          remaining.insert(uid);
-    done(remaining);
-  };
-  const auto inquiry = std::make_shared<Inquiry>(Inquiry{decide});
-  const DebtCount own = expect_deletions(doubted);
-  for (const auto member : holders) ask_member(member, metadata::DeleteQueues{doubted}, inquiry);
-  inquiry->add(own);
-}
-
-/// Counts the queues that this node serves. The answer is incomplete if one of them owes messages.
-DebtCount DebtInquiries::expect_deletions(const std::vector<metadata::QueueUid>& uids) {
-  QueueDebts& debts = broker_.queue_deleter().debts();
-  DebtCount clear;
-  for (const auto uid : uids) {
-    if (debts.needs_remainder(uid))
-      clear.is_complete = false;
-    else
-      debts.expect_deletion(uid);
-    if (broker_.queues().served(uid)) ++clear.count;
-  }
-  return clear;
-}
-
 void DebtInquiries::answer(const metadata::Command& removal, Done done) {
-  if (const auto* announced = std::get_if<metadata::DeleteQueues>(&removal))
-    return done(expect_deletions(announced->uids));
   auto found = routes_removed_by(removal);
   if (!found) return done({});
   const auto routes = std::make_shared<RemovedRoutes>(std::move(*found));

@@ -46,11 +46,7 @@ class DebtInquiries {
   /// The same for a queue that must be empty. A count of 0 is complete only if each possible source
   /// has answered, for which the inquiry is repeated for some time.
   void ask_all_sources(const metadata::DeleteQueue& deletion, Done done, Millis until = 0);
-  /// Tells all copies of the queues that their deletion is about to be proposed. `done` gets the
-  /// queues that must leave a remainder, because they owe messages or a copy has not answered.
-  void announce(const std::vector<metadata::QueueUid>& uids,
-                std::function<void(const std::set<metadata::QueueUid>& remaining)> done);
-  /// The share of this node in an inquiry, or in the announcement of a DeleteQueues.
+  /// The share of this node in an inquiry.
   void answer(const metadata::Command& removal, Done done);
   /// A queue of this node may owe messages from now on.
   void note_debtor(metadata::QueueUid uid);
@@ -64,7 +60,6 @@ class DebtInquiries {
 
   void ask_member(std::uint64_t member, const metadata::Command& removal,
                   const InquiryRef& inquiry);
-  DebtCount expect_deletions(const std::vector<metadata::QueueUid>& uids);
   bool has_unserved_source(const metadata::DeleteQueue& deletion) const;
   bool forget_paid_debtors();
   bool is_responsive(std::uint64_t member) const;

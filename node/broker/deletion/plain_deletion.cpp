@@ -27,6 +27,15 @@ void await_debts(Broker& broker, const metadata::QueueDef& def, QueueDebts::Done
   });
 }
 
+/// Returns false if this node has no session with the node that serves the queue.
+bool ask_server_to_delete(Broker& broker, const metadata::QueueDef& def, const DeleteIf& condition,
+                          const QueueDeleter::Done& done) {
+  const pipe::MemberId home = serving_member(broker, def);
+  if (home != 0) return broker.pipes().end_queue(home, def.uid, condition, done);
+  broker.queue_deleter().end_if(def.uid, condition, done);
+  return true;
+}
+
 /// Each step passes a copy to the next one.
 struct PlainDeletion {
   Broker& broker;
@@ -70,16 +79,31 @@ struct PlainDeletion {
             self.propose(0, false);
           },
           condition.requester);
-    if (has_lasting_transfers(broker))
-      return broker.queue_deleter().inquiries().announce(
-          {def.uid},
-          [self = *this, messages](const auto& left) { self.propose(messages, !left.empty()); });
+    if (has_lasting_transfers(broker)) {
+      const QueueDebts& debts = broker.queue_deleter().debts();
+      const bool asks_leader = depth.error == QueueError::none && !condition.any() &&
+                               AtomicCommit::takes_part(def) && debts.may_remain(def) &&
+                               !broker.env().lacks_majority();
+      const auto answered = [self = *this, messages](const QueueDeletion& end) {
+        self.on_leaders_answer(end, messages);
+      };
+      if (asks_leader && ask_server_to_delete(broker, def, condition, answered)) return;
+      return propose(messages, debts.must_remain(def, false));
+    }
     if (depth.error == QueueError::home_down || !may_await_letters(broker, def.uid))
       return propose(messages, false);
     await_debts(broker, def, [self = *this, messages](bool is_served) mutable {
       const bool asks_again = !is_served && self.is_listed() && self.leaders_left-- != 0;
       asks_again ? self.start() : self.propose(messages, false);
     });
+  }
+
+  /// The leader may have failed, or may lack the majority that this node has.
+  void on_leaders_answer(const QueueDeletion& end, std::uint64_t messages) const {
+    const bool is_decided =
+        end.refused == QueueError::none && (end.result || broker.env().lacks_majority());
+    if (is_decided || end.refused == QueueError::expired) return done(end);
+    propose(messages, broker.queue_deleter().debts().may_remain(queue->def()));
   }
 
   void propose(std::uint64_t messages, bool leaves_remainder) const {

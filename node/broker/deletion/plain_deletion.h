@@ -16,7 +16,7 @@ void delete_with_debts(Broker& broker, const std::shared_ptr<QueueEndpoint>& que
                        const DeleteIf& condition, QueueDeleter::Done done);
 
 /// Has the node that serves the queue check the condition and delete it. This node proposes a
-/// deletion without a condition, and one for which it has no session with that node.
+/// deletion that needs neither a check nor a seal, and one that the other node cannot carry out.
 void begin_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,
                     const DeleteIf& condition, QueueDeleter::Done done);
 

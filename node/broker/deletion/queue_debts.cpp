@@ -28,8 +28,6 @@ constexpr Debts::Kind kOwedDepartures{"messages that may be due", kLetterPatienc
 constexpr Debts::Kind kOwedLetters{"unsent dead letters", kLetterPatienceMs};
 constexpr Debts::Kind kOwedHeldLetters{"held dead letters", Debts::kEndless};
 
-/// A proposal that is delayed for longer has failed.
-constexpr Millis kAnnouncedDeletionMs = 60'000;
 constexpr int kLetterSyncs = 4;
 constexpr Millis kLetterReviewMs = 20;
 constexpr Bound<std::size_t> kWaitsPerTurn{"reviewed queue debts", 64, 1};
@@ -243,26 +241,20 @@ bool QueueDebts::may_remain(const metadata::QueueDef& def) const {
          (AtomicCommit::takes_part(def) || current_settings(broker_, def).dead_letter_exchange);
 }
 
-bool QueueDebts::needs_remainder(metadata::QueueUid uid) const {
+bool QueueDebts::has_debts(metadata::QueueUid uid) const {
   const auto queue = broker_.queues().queue(uid);
   return queue && (ServedContents::owes_messages(*queue) ||
                    ServedContents::owed_letters(*queue).may_be_due != 0);
 }
 
-void QueueDebts::expect_deletion(metadata::QueueUid uid) {
-  const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
-  if (def == nullptr || !def->has_copy(broker_.options().self)) return;
-  announced_[uid] = broker_.steady_ms();
-  if (const auto queue = broker_.queues().queue(uid)) ServedContents::expect_deletion(*queue);
+/// A copy that has missed the renaming of a remainder would take commits if it became the leader.
+bool QueueDebts::needs_seal(const metadata::QueueDef& def) const {
+  return AtomicCommit::takes_part(def) && (metadata::is_remainder(def) || may_remain(def));
 }
 
-void QueueDebts::on_takeover(metadata::QueueUid uid) {
-  const auto announced = announced_.find(uid);
-  if (announced == announced_.end()) return;
-  if (broker_.steady_ms() - announced->second < kAnnouncedDeletionMs)
-    ServedContents::expect_deletion(*broker_.queues().queue(uid));
-  else
-    announced_.erase(announced);
+bool QueueDebts::must_remain(const metadata::QueueDef& def, bool is_sealed) const {
+  return may_remain(def) && (!broker_.queues().served(def.uid) || has_debts(def.uid) ||
+                             (AtomicCommit::takes_part(def) && !is_sealed));
 }
 
 metadata::DeleteQueue QueueDebts::deletion_of(const metadata::QueueDef& def,
@@ -274,11 +266,12 @@ metadata::DeleteQueue QueueDebts::deletion_of(const metadata::QueueDef& def,
 }
 
 std::vector<metadata::Command> QueueDebts::deletions_of(
-    std::vector<metadata::QueueUid> uids, const std::set<metadata::QueueUid>& remaining) const {
+    std::vector<metadata::QueueUid> uids,
+    const std::function<bool(const metadata::QueueDef&)>& remains) const {
   std::vector<metadata::Command> commands;
   std::erase_if(uids, [&](metadata::QueueUid uid) {
     const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
-    if (def == nullptr || !remaining.contains(uid)) return false;
+    if (def == nullptr || !remains(*def)) return false;
     commands.emplace_back(deletion_of(*def, true));
     return true;
   });
@@ -286,20 +279,14 @@ std::vector<metadata::Command> QueueDebts::deletions_of(
   return commands;
 }
 
-std::vector<metadata::Command> QueueDebts::unannounced_deletions_of(
+std::vector<metadata::Command> QueueDebts::unsealed_deletions_of(
     const std::vector<metadata::QueueUid>& uids) const {
-  std::set<metadata::QueueUid> remaining;
-  for (const auto uid : uids)
-    if (const auto* def = broker_.catalogue().find_queue(uid);
-        def != nullptr && !def->own && may_remain(*def))
-      remaining.insert(uid);
-  return deletions_of(uids, remaining);
+  return deletions_of(uids, [this](const auto& def) { return !def.own && may_remain(def); });
 }
 
 void QueueDebts::on_remainder(const metadata::QueueDef& def) {
   WARREN_PROBE("a queue leaves a remainder");
-  announced_.erase(def.uid);
-  if (!def.durable || !needs_remainder(def.uid)) return;
+  if (!def.durable || !has_debts(def.uid)) return;
   broker_.log().info(LogArea::queue,
                      "queue '{}' in vhost '{}' was deleted while it owed messages to other queues; "
                      "it stays as '{}' until they have arrived",
@@ -308,7 +295,6 @@ void QueueDebts::on_remainder(const metadata::QueueDef& def) {
 
 void QueueDebts::on_deleted(const metadata::QueueDef& def) {
   stuck_.erase(def.uid);
-  announced_.erase(def.uid);
   const auto queue = broker_.queues().queue(def.uid);
   if (!queue || broker_.catalogue().find_vhost(def.vhost) == nullptr) return;
   if (const std::uint64_t unsent = ServedContents::unsent_letters(*queue); unsent != 0)

@@ -51,20 +51,19 @@ class QueueDebts {
 
   /// Whether the deletion of the queue may have to leave a remainder.
   bool may_remain(const metadata::QueueDef& def) const;
-  /// Whether this node serves the queue, and its deletion would now have to leave a remainder.
-  bool needs_remainder(metadata::QueueUid uid) const;
-  /// The queue sends no new commit for the time that a deletion takes, also if this node only takes
-  /// it over later. Requires: !needs_remainder().
-  void expect_deletion(metadata::QueueUid uid);
-  void on_takeover(metadata::QueueUid uid);
+  /// Whether the queue's leader must seal it before a deletion that leaves no remainder.
+  bool needs_seal(const metadata::QueueDef& def) const;
+  /// Whether a deletion that is proposed now must leave a remainder.
+  bool must_remain(const metadata::QueueDef& def, bool is_sealed) const;
   /// The command that deletes the queue. A remainder keeps the settings that make its dead letters.
   metadata::DeleteQueue deletion_of(const metadata::QueueDef& def, bool leaves_remainder) const;
-  /// The commands that delete the queues, of which the `remaining` ones leave remainders.
-  std::vector<metadata::Command> deletions_of(std::vector<metadata::QueueUid> uids,
-                                              const std::set<metadata::QueueUid>& remaining) const;
-  /// The same for a caller that cannot wait for an inquiry. Each queue that makes dead letters
-  /// leaves a remainder, which decides by itself whether it owes any.
-  std::vector<metadata::Command> unannounced_deletions_of(
+  /// The commands that delete the queues, of which those that `remains` picks leave remainders.
+  std::vector<metadata::Command> deletions_of(
+      std::vector<metadata::QueueUid> uids,
+      const std::function<bool(const metadata::QueueDef&)>& remains) const;
+  /// The same for a caller that cannot ask the queues. Each queue that may owe messages leaves a
+  /// remainder, which decides by itself whether it does.
+  std::vector<metadata::Command> unsealed_deletions_of(
       const std::vector<metadata::QueueUid>& uids) const;
   /// Logs the beginning of a remainder.
   void on_remainder(const metadata::QueueDef& def);
@@ -81,6 +80,7 @@ class QueueDebts {
  private:
   class Wait;
 
+  bool has_debts(metadata::QueueUid uid) const;
   void review_some();
   void count_awaited(Wait& wait, std::uint64_t messages);
 
@@ -94,7 +94,6 @@ class QueueDebts {
     std::uint64_t first, end;
   };
   std::map<metadata::QueueUid, Stuck> stuck_;
-  std::map<metadata::QueueUid, Millis> announced_;  ///< the steady times of expected deletions
   Millis due_{0};
 };
 

@@ -10,6 +10,7 @@
 #include "node/broker/broker.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/deletion/plain_deletion.h"
+#include "node/broker/obeyed_settings.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
@@ -37,6 +38,9 @@ std::vector<AuditLine> lines_of_unused(Broker& broker,
     const auto queue = broker.queues().served(uid);
     const metadata::QueueDef& def = queue->def();
     if (!def.durable || def.exclusive || metadata::is_remainder(def)) continue;
+    // A former leader has sealed it for a client, whose node writes the line.
+    if (!def.auto_delete && !obeyed_settings(broker, def, broker.policies_for(def)).expires_ms)
+      continue;
     lines.emplace_back("delete_queue")
         .add("vhost", def.vhost)
         .add("name", def.name)
@@ -196,6 +200,7 @@ void QueueDeleter::judge(bool agreed) {
   std::vector<metadata::QueueUid> over, used;
   std::vector<std::pair<Done, QueueDeletion>> refused, ended;
   std::vector<Asked> moved, owing;
+  std::vector<std::pair<Asked, std::uint64_t>> plain;
   for (const auto uid : take_unused(agreed, waits)) {
     const auto queue = broker_.queues().served(uid);
     // Queues become passive in slices, some time after a switchover has closed their consumers.
@@ -222,8 +227,10 @@ void QueueDeleter::judge(bool agreed) {
     }
     const QueueDepth depth = queue->depth();
     QueueDeletion end{check_condition(asked.condition, depth), {}, depth.ready};
-    // Another deletion may have come first. A condition never discards what its remainder owes.
-    if (end.refused == QueueError::none && asked.condition.any() && serves_remainder(asked.uid))
+    // Another deletion may have come first. Only a node-local remainder is discarded from here.
+    const bool is_plain = !asked.condition.any() && !queue->def().own;
+    if (end.refused == QueueError::none && (asked.condition.any() || is_plain) &&
+        serves_remainder(asked.uid))
       end = {QueueError::gone, {}, 0};
     // A queue that has failed since the request began reports neither messages nor consumers.
     if (queue->has_failed()) end.refused = QueueError::home_down;
@@ -233,11 +240,16 @@ void QueueDeleter::judge(bool agreed) {
       owing.push_back(std::move(asked));
       continue;
     }
+    if (end.refused == QueueError::none && is_plain) {
+      plain.emplace_back(std::move(asked), end.messages);
+      continue;
+    }
     if (end.refused == QueueError::none) over.push_back(asked.uid);
     (end.refused == QueueError::none ? ended : refused)
         .emplace_back(std::move(asked.done), std::move(end));
   }
-  for (const auto uid : over) close(uid);
+  for (const auto uid : over) close(uid, true);
+  for (const auto& [asked, messages] : plain) close(asked.uid, false);
   for (const auto uid : used) tell(uid);  // a waiting client may use any queue at once
   if (!over.empty())
     propose(over, [&log = broker_.log(), lines = std::move(lines),
@@ -247,6 +259,13 @@ void QueueDeleter::judge(bool agreed) {
         result ? line.write(log, actor) : line.write_failed(log, actor, result.error().code);
       for (const auto& [done, end] : ended) done({end.refused, result, end.messages});
     });
+  for (const auto& [asked, messages] : plain)
+    propose(
+        {asked.uid},
+        [done = asked.done, count = messages](const Result<void>& result) {
+          done({QueueError::none, result, count});
+        },
+        true);
   for (const auto& [done, end] : refused) done(end);
   for (Asked& asked : moved) end_if(asked.uid, asked.condition, std::move(asked.done));
   for (Asked& asked : owing) judge_after_letters(std::move(asked));
@@ -263,12 +282,12 @@ void QueueDeleter::judge_after_letters(Asked asked) {
   });
 }
 
-/// From now on, this node's clients see the queue as deleted, and the queue refuses clients of
-/// other nodes.
-void QueueDeleter::close(metadata::QueueUid uid) {
+/// From now on, this node's clients see the queue as deleted. A deletion without a condition need
+/// not refuse the clients of other nodes, whose publishes would get negative confirms.
+void QueueDeleter::close(metadata::QueueUid uid, bool refuses_others) {
   ending_.try_emplace(uid, State::closed);
   const auto queue = broker_.queues().served(uid);
-  queue->close();
+  if (refuses_others) queue->close();
   if (VhostRuntime* vhost = broker_.vhost(queue->def().vhost))
     vhost->router.drop_queue(queue->def().name);
 }
@@ -350,12 +369,13 @@ void QueueDeleter::wind_up(metadata::QueueUid uid) {
 }
 
 /// Each command is applied by itself, because its failure must not stop the others.
-void QueueDeleter::propose_announced(std::vector<metadata::QueueUid> uids,
-                                     const std::set<metadata::QueueUid>& remaining, Proposed done) {
+void QueueDeleter::propose_sealed(std::vector<metadata::QueueUid> uids,
+                                  const std::set<metadata::QueueUid>& unsealed, bool by_name,
+                                  Proposed done) {
   const auto outcome = std::make_shared<Result<void>>();
-  // Another deletion or another leader may have come during the announcement.
+  // Another deletion or another leader may have come meanwhile.
   std::erase_if(uids, [&](metadata::QueueUid uid) {
-    const bool is_doubted = serves_remainder(uid) && may_be_deposed(broker_, uid);
+    const bool is_doubted = serves_remainder(uid) && unsealed.contains(uid);
     if (ending_.contains(uid) && !is_doubted) return false;
     const auto* def = broker_.catalogue().find_queue(uid);
     if (is_doubted || (def != nullptr && !metadata::is_remainder(*def)))
@@ -363,10 +383,16 @@ void QueueDeleter::propose_announced(std::vector<metadata::QueueUid> uids,
     return true;
   });
   if (uids.empty()) return done(*outcome);
-  // A node that stops waits for the messages of the remainders from now on.
-  for (const auto uid : uids)
-    if (remaining.contains(uid)) wind_up(uid);
-  const auto commands = debts_.deletions_of(std::move(uids), remaining);
+  std::vector<metadata::Command> commands;
+  const auto remains = [&](const metadata::QueueDef& def) {
+    if (!debts_.must_remain(def, !unsealed.contains(def.uid))) return false;
+    wind_up(def.uid);  // A node that stops waits for the messages of the remainder from now on.
+    return true;
+  };
+  if (const auto* def = broker_.catalogue().find_queue(uids.front()); by_name && def != nullptr)
+    commands.emplace_back(debts_.deletion_of(*def, remains(*def)));
+  else
+    commands = debts_.deletions_of(std::move(uids), remains);
   const auto count_result =
       after_all_calls(commands.size(), [outcome, done = std::move(done)] { done(*outcome); });
   for (const metadata::Command& command : commands)
@@ -376,13 +402,16 @@ void QueueDeleter::propose_announced(std::vector<metadata::QueueUid> uids,
     });
 }
 
-void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed done) {
+void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed done,
+                           bool by_name) {
   broker_.work().budget().pay(kQueueEndCost * std::ssize(uids));
-  const auto proposed = [this, uids, done = std::move(done)](const Result<void>& result) {
+  const auto proposed = [this, uids, by_name, done = std::move(done)](const Result<void>& result) {
     if (!result) {
       for (const auto uid : uids)
-        if (const auto found = ending_.find(uid); found != ending_.end())
+        if (const auto found = ending_.find(uid); found != ending_.end()) {
           found->second = State::stuck;
+          if (const auto queue = broker_.queues().served(uid); queue && by_name) queue->close();
+        }
       if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
       arm();
     }
@@ -390,9 +419,26 @@ void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed
       if (!result || !serves_remainder(uid)) tell(uid);
     done(result);
   };
-  inquiries_.announce(uids, [this, uids, proposed](const std::set<metadata::QueueUid>& remaining) {
-    propose_announced(uids, remaining, proposed);
+  const auto unsealed = std::make_shared<std::set<metadata::QueueUid>>();
+  for (const auto uid : uids)
+    if (const auto* def = broker_.catalogue().find_queue(uid);
+        def != nullptr && debts_.needs_seal(*def))
+      unsealed->insert(uid);
+  if (unsealed->empty()) return propose_sealed(uids, {}, by_name, proposed);
+  const auto count_seal = after_all_calls(unsealed->size(), [=, this] {
+    broker_.work().add([=, this] {
+      propose_sealed(uids, *unsealed, by_name, proposed);
+      return false;
+    });
   });
+  for (const auto uid : std::set(*unsealed)) {
+    const auto on_sealed = [uid, unsealed, count_seal](bool is_sealed) {
+      if (is_sealed) unsealed->erase(uid);
+      count_seal();
+    };
+    const auto queue = broker_.queues().queue(uid);
+    queue ? ServedContents::seal(*queue, on_sealed) : on_sealed(false);
+  }
 }
 
 // ---- waiting for a deletion --------------------------------------------------
@@ -437,6 +483,7 @@ void QueueDeleter::tell(metadata::QueueUid uid) {
 }
 
 void QueueDeleter::gone(metadata::QueueUid uid) {
+  notices_.forget(uid);
   ending_.erase(uid);
   sending_.erase(uid);
   unused_.erase(uid);

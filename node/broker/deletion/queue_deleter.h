@@ -11,6 +11,7 @@
 #include "cluster/metadata/types.h"
 #include "node/broker/deletion/debt_inquiries.h"
 #include "node/broker/deletion/queue_debts.h"
+#include "node/broker/deletion/unseen_copies.h"
 #include "node/broker/deletion/vacancies.h"
 #include "node/queues/pipe/host.h"
 
@@ -25,11 +26,11 @@ QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth);
 /// while the queue is used again. A command without effect is committed first, to prove that there
 /// is a majority. The condition is then rechecked. A queue that still meets it is closed (it
 /// accepts no message, consumer or get) until the deletion is applied, so the condition also holds
-/// at that moment. A queue that owes messages leaves a remainder. Without the feature flag
-/// `lasting_transfers`, a wait for those messages precedes the last check instead.
-/// Owner: the broker's thread.
-/// Invariants: 1. the deletion of a closed queue is proposed until the queue is gone or another
-/// member leads it; 2. every `done` is called once, possibly at once.
+/// at that moment. A replicated queue is then sealed, and one that owes messages leaves a
+/// remainder. Without the feature flag `lasting_transfers`, a wait for those messages precedes the
+/// last check instead. Owner: the broker's thread. Invariants: 1. the deletion of a closed queue is
+/// proposed until the queue is gone or another member leads it; 2. every `done` is called once,
+/// possibly at once.
 class QueueDeleter {
  public:
   explicit QueueDeleter(Broker& broker) : broker_(broker), debts_(broker) {}
@@ -37,6 +38,8 @@ class QueueDeleter {
   QueueDebts& debts() { return debts_; }
   const QueueDebts& debts() const { return debts_; }
   DebtInquiries& inquiries() { return inquiries_; }
+  DeletionNotices& notices() { return notices_; }
+  const DeletionNotices& notices() const { return notices_; }
   Vacancies& vacancies() { return vacancies_; }
   /// The messages for which deletions wait. A queue whose condition has yet to be checked counts as
   /// one.
@@ -102,11 +105,12 @@ class QueueDeleter {
   void ask_majority();
   void judge(bool agreed);
   void judge_after_letters(Asked asked);
-  void close(metadata::QueueUid uid);
+  void close(metadata::QueueUid uid, bool refuses_others);
   using Proposed = std::function<void(const Result<void>&)>;
-  void propose(const std::vector<metadata::QueueUid>& uids, Proposed done);
-  void propose_announced(std::vector<metadata::QueueUid> uids,
-                         const std::set<metadata::QueueUid>& remaining, Proposed done);
+  /// `by_name`: the answer waits until all nodes know of the deletion, as its client expects.
+  void propose(const std::vector<metadata::QueueUid>& uids, Proposed done, bool by_name = false);
+  void propose_sealed(std::vector<metadata::QueueUid> uids,
+                      const std::set<metadata::QueueUid>& unsealed, bool by_name, Proposed done);
   bool serves_remainder(metadata::QueueUid uid) const;
   void wind_up(metadata::QueueUid uid);
   void renew_waiters(metadata::QueueUid uid);
@@ -120,6 +124,7 @@ class QueueDeleter {
   Broker& broker_;
   QueueDebts debts_;
   DebtInquiries inquiries_{broker_};
+  DeletionNotices notices_{broker_};
   Vacancies vacancies_{broker_};
   std::set<metadata::QueueUid> unused_;  ///< possibly unused; to be checked
   std::vector<Asked> asked_;             ///< clients' deletions; to be checked

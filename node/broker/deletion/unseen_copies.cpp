@@ -69,7 +69,20 @@ bool deletes_vhost(const metadata::Command& command) {
   return std::holds_alternative<metadata::DeleteVhost>(command);
 }
 
-/// The other members whose silence could stop the commands.
+/// What the commands delete, as DeletionNotices::note() takes it.
+std::vector<metadata::Command> notices_of(const Broker& broker,
+                                          const std::vector<metadata::Command>& commands) {
+  std::vector<metadata::Command> notices;
+  metadata::DeleteQueues queues;
+  for (const metadata::Command& command : commands) {
+    if (deletes_vhost(command)) notices.push_back(command);
+    for (const auto* queue : queues_at_risk(broker, command)) queues.uids.push_back(queue->uid);
+  }
+  if (!queues.uids.empty()) notices.emplace_back(std::move(queues));
+  return notices;
+}
+
+/// The other members whose silence could stop the deletions.
 Members members_concerned(const Broker& broker, const std::vector<metadata::Command>& commands) {
   Members members;
   for (const metadata::Command& command : commands) {
@@ -165,11 +178,38 @@ struct Proposal {
 
 }  // namespace
 
+bool DeletionNotices::note(const metadata::Command& deletion) {
+  const auto* vhost = std::get_if<metadata::DeleteVhost>(&deletion);
+  const auto* queues = std::get_if<metadata::DeleteQueues>(&deletion);
+  if (vhost != nullptr) vhosts_[vhost->name] = broker_.steady_ms();
+  if (queues != nullptr)
+    for (const auto uid : queues->uids) queues_[uid] = broker_.steady_ms();
+  return vhost != nullptr || queues != nullptr;
+}
+
+/// A node that is only applying a change will know the outcome in a moment.
+bool DeletionNotices::is_cut_off() const {
+  const metadata::Freshness freshness = broker_.env().freshness();
+  return !freshness.is_current && (!freshness.knows_newer || broker_.env().lacks_majority());
+}
+
+void DeletionNotices::tick() {
+  constexpr Millis kProposalLifeMs = 60'000;
+  if (!broker_.env().freshness().is_current) return;
+  const Millis oldest = broker_.steady_ms() - kProposalLifeMs;
+  std::erase_if(queues_, [oldest](const auto& notice) { return notice.second < oldest; });
+  std::erase_if(vhosts_, [&](const auto& notice) { return notice.second < oldest; });
+}
+
 void propose_unless_copies_are_unseen(Broker& broker, std::vector<metadata::Command> commands,
                                       std::function<void(std::vector<Result<void>>)> done,
                                       const Requester& requester) {
-  const Members concerned = members_concerned(broker, commands);
-  if (concerned.empty() || broker.env().lacks_majority())
+  const auto notices = broker.env().lacks_majority() ? std::vector<metadata::Command>()
+                                                     : notices_of(broker, commands);
+  if (has_lasting_transfers(broker))
+    for (const metadata::Command& notice : notices) broker.queue_deleter().notices().note(notice);
+  const Members concerned = members_concerned(broker, notices);
+  if (concerned.empty())
     return broker.env().propose(std::move(commands), std::move(done), requester);
   const auto proposal = std::make_shared<Proposal>(
       Proposal{broker, std::move(commands), std::move(done), requester, concerned});
@@ -185,11 +225,14 @@ void propose_unless_copies_are_unseen(Broker& broker, std::vector<metadata::Comm
       continue;
     }
     ++proposal->awaited;
-    pipe::DebtQuestions(broker.pipes())
-        .ask(member, "", [proposal, member, count_answer](std::optional<std::uint64_t> reply) {
-          if (reply) proposal->unseen.erase(member);
-          count_answer();
-        });
+    pipe::DebtQuestions peers(broker.pipes());
+    // The answer to the ping proves that the member has the notices.
+    for (const metadata::Command& notice : notices)
+      peers.ask(member, metadata::encode_command(notice), [](auto) {});
+    peers.ask(member, "", [proposal, member, count_answer](std::optional<std::uint64_t> reply) {
+      if (reply) proposal->unseen.erase(member);
+      count_answer();
+    });
   }
   count_answer();
 }

@@ -3,14 +3,41 @@
 // Owner: the broker's thread.
 
 #include <functional>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "base/audit.h"
+#include "base/clock.h"
 #include "cluster/metadata/catalogue.h"
 
 namespace warren::broker {
 
 class Broker;
+
+/// The queues and virtual hosts whose deletion was about to be proposed when this node was last
+/// asked. They take no messages while the node may have missed that deletion.
+class DeletionNotices {
+ public:
+  explicit DeletionNotices(Broker& broker) : broker_(broker) {}
+
+  /// Returns false unless the command is a DeleteQueues or a DeleteVhost.
+  bool note(const metadata::Command& deletion);
+  void forget(metadata::QueueUid uid) { queues_.erase(uid); }
+  bool may_have_missed(const metadata::QueueDef& queue) const {
+    return (queues_.contains(queue.uid) || vhosts_.contains(queue.vhost)) && is_cut_off();
+  }
+  /// Forgets the deletions that have failed. Call periodically.
+  void tick();
+
+ private:
+  bool is_cut_off() const;
+
+  Broker& broker_;
+  /// The steady times of the notices.
+  std::map<metadata::QueueUid, Millis> queues_;
+  std::map<std::string, Millis> vhosts_;
+};
 
 /// BrokerEnv::propose, once enough copies of the queues that the commands delete have answered.
 /// Errors: unavailable, naming a queue and its silent nodes.

@@ -62,8 +62,15 @@ bool ServedContents::owes_messages(Queue& queue) {
          (queue.take_over_ || queue.dispatcher_.lifetime().owes_messages());
 }
 
-void ServedContents::expect_deletion(Queue& queue) {
-  if (!queue.over()) queue.dispatcher_.unready().commits().expect_deletion();
+/// A log that has failed takes no record. Its queue sends nothing, but another copy may.
+void ServedContents::seal(Queue& queue, std::function<void(bool)> done) {
+  Ledger& ledger = queue.ledger_;
+  if (!can_read(queue)) return done(false);
+  if (ledger.failed()) return done(queue.def().replicas.size() == 1);
+  if (DeliveryMarks marks = ledger.marks().latest(); !std::exchange(marks.is_sealed, true))
+    ledger.replace_marks(marks);
+  queue.when_durable(
+      [done = std::move(done)](QueueError error) { done(error == QueueError::none); });
 }
 
 void ServedContents::doubt_departures(Queue& queue) {

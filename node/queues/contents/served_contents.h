@@ -3,6 +3,7 @@
 // the journal of the first release, and of transient messages that a lone node does not log.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
@@ -48,8 +49,9 @@ class ServedContents final : public ContentsSource {
   static std::uint64_t owed_commits(Queue& queue, Position end, bool with_refused);
   /// As QueueLifetime::owes_messages. A queue that is being taken over may owe some.
   static bool owes_messages(Queue& queue);
-  /// As OpenCommits::expect_deletion.
-  static void expect_deletion(Queue& queue);
+  /// Logs that a replicated queue anchors no more commits, and that its next leader must delete it.
+  /// `done` gets true when that record is committed. It may run inside a call of the queue.
+  static void seal(Queue& queue, std::function<void(bool is_sealed)> done);
   /// Sets OwedLetters::is_behind. A pump must follow.
   static void doubt_departures(Queue& queue);
   /// The number of dead letters that would not go on without their queue.

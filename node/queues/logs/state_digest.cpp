@@ -19,6 +19,7 @@ std::uint64_t digest_of(const broker::Recorded& queue) {
     digest = digest_with(digest, {scope, position});
   if (queue.marks.had_consumer) digest = digest_with(digest, {1});
   if (queue.marks.was_kept) digest = digest_with(digest, {2});
+  if (queue.marks.is_sealed) digest = digest_with(digest, {3});
   for (const auto& [member, roles] : queue.marks.roster)
     digest = digest_with(digest, {member, roles});
   if (!queue.received.empty()) digest = digest_with(digest, {queue.received.range_count()});

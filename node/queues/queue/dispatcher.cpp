@@ -270,7 +270,7 @@ bool Dispatcher::pump() {
   bound |= dropping == Step::bound || expiring == Step::bound;
   state_.departures_behind = dropping != Step::done || expiring != Step::done;
   state_.late_arrivals = 0;
-  if (state_.settings->is_remainder) [[unlikely]] lifetime_.wind_up();
+  if (state_.settings->is_remainder || state_.is_sealed()) [[unlikely]] lifetime_.wind_up();
   state_.had_its_turn |= bound;
   state_.wants_pump |= state_.had_its_turn;
   return state_.had_its_turn;

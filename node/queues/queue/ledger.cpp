@@ -234,7 +234,7 @@ void Ledger::replace_marks(const DeliveryMarks& marks) {
   const DeliveryMarks& before = marks_.latest();
   const bool only_rises = marks.higher.empty() && before.higher.empty() && marks.all >= before.all &&
                           marks.had_consumer == before.had_consumer && marks.was_kept == before.was_kept &&
-                          marks.roster == before.roster;
+                          marks.is_sealed == before.is_sealed && marks.roster == before.roster;
   marks_.replace(append_record(only_rises ? codec::encode_watermark(marks.all) : codec::encode_marks(marks), {}, nullptr), marks);
 }
 

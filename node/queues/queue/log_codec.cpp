@@ -194,11 +194,12 @@ RecordAnnex take_annex(ByteReader& in) {
 }
 
 enum HeadFlags : std::uint8_t { kAnyExpiration = 1, kFurtherMarks = 2 };
-enum MarksFlags : std::uint8_t { kHadConsumer = 1, kHasRoster = 2, kWasKept = 4 };
+enum MarksFlags : std::uint8_t { kHadConsumer = 1, kHasRoster = 2, kWasKept = 4, kIsSealed = 8 };
 
 /// Writes everything except DeliveryMarks::all.
 void put_further_marks(std::string& out, const DeliveryMarks& marks) {
-  put(out, (marks.had_consumer ? kHadConsumer : 0) | (marks.roster.empty() ? 0 : kHasRoster) | (marks.was_kept ? kWasKept : 0));
+  put(out, (marks.had_consumer ? kHadConsumer : 0) | (marks.roster.empty() ? 0 : kHasRoster) | (marks.was_kept ? kWasKept : 0) |
+               (marks.is_sealed ? kIsSealed : 0));
   put(out, marks.higher.size());
   for (const auto& [scope, position] : marks.higher) {
     put(out, scope);
@@ -215,6 +216,7 @@ void take_further_marks(ByteReader& in, DeliveryMarks& marks) {
   const std::uint64_t flags = take(in);
   marks.had_consumer = (flags & kHadConsumer) != 0;
   marks.was_kept = (flags & kWasKept) != 0;
+  marks.is_sealed = (flags & kIsSealed) != 0;
   for (std::uint64_t left = take(in); left > 0 && in.ok(); --left) {
     const std::uint64_t scope = take(in), position = take(in);
     if (scope > DeliveryMarks::kPositions || position >= kPositionLimit || !marks.raise(static_cast<unsigned>(scope), position))

@@ -36,6 +36,7 @@ Queue::Queue(metadata::SharedQueueDef def, QueueSettings settings, QueueHost& ho
       dispatcher_(*def_, settings_, host, ledger_, *this),
       idle_since_(host.wall_ms()) {
   ledger_.lead({log, host.pages(), options, budget, def_->type == metadata::QueueType::quorum}, [this] { cut_off(); });
+  closed_ = dispatcher_.state().is_sealed();
   start();
 }
 
@@ -83,12 +84,13 @@ Queue::Intake Queue::take(PublishBatch& batch, std::span<const RecordRef> record
   if (batch.origin.sequence != 0 && came_before(batch, records)) return Intake::answered;
   const bool is_too_old = batch.terms && batch.terms->transfer && ledger_.is_copy() &&
                           ledger_.repeats().received().may_have_forgotten(batch, host_);
-  if (is_too_old || is_closed() || host_.refuses_client(batch, records) || dispatcher_.enqueuer().would_overtake(batch, records) ||
+  const bool is_ending = is_closed() || (batch.terms && batch.terms->commit && dispatcher_.state().is_sealed());
+  if (is_too_old || is_ending || host_.refuses_client(*def_, batch, records) || dispatcher_.enqueuer().would_overtake(batch, records) ||
       (ledger_.log() != nullptr && !ledger_.log()->takes(batch, records))) [[unlikely]] {
     if (batch.origin.sequence != 0) ledger_.repeats().producers().refused(batch.origin);
     dispatcher_.enqueuer().note_refusal(batch, records);
     using enum RefusalReason;
-    batch.reject(records, def_->uid, is_closed() ? unavailable : is_too_old ? old_tenure : outage);
+    batch.reject(records, def_->uid, is_ending ? unavailable : is_too_old ? old_tenure : outage);
     batch.answered();
     return Intake::answered;
   }
@@ -445,7 +447,7 @@ void Queue::review(ReviewReads& reads) {
     if (ledger_.marks().is_durable()) RosterKeeper(dispatcher_).remove_departed();
     const auto& groups = dispatcher_.state().groups;
     const RecentPublishes* const window = dispatcher_.enqueuer().window();
-    if (settings_->is_remainder || (groups && groups->review()) || (window != nullptr && window->has_outdated())) {
+    if (is_closed() || (groups && groups->review()) || (window != nullptr && window->has_outdated())) {
       dispatcher_.ask_pump();
       after();
     }

@@ -552,8 +552,8 @@ class QueueHost : public PeerView, public TransferHost {
   virtual void figures_changed(metadata::QueueUid) = 0;
   /// The queue's life is over: last consumer of an auto-delete queue went, or x-expires passed.
   virtual void want_delete(QueueEndpoint& queue, std::string_view reason) = 0;
-  /// Whether the cluster serves no clients, and these records come from one. The queue must refuse them.
-  virtual bool refuses_client(const PublishBatch&, std::span<const RecordRef>) const = 0;
+  /// Whether the queue must refuse these records: they come from a client of a cluster that serves none, or the queue may be deleted.
+  virtual bool refuses_client(const metadata::QueueDef&, const PublishBatch&, std::span<const RecordRef>) const = 0;
   /// The member whose client the holder is; nothing if its session has ended. Holder 0 belongs to this node.
   virtual std::optional<std::uint64_t> member_of(HolderId holder) const = 0;
   /// How long the consumers of a silent node keep their rights, unless a policy says otherwise.

@@ -134,6 +134,7 @@ struct QueueState {
     return settings->deduplication_window_ms != 0 ||
            (leads && ledger.recorded().fingerprints.size() != 0);
   }
+  bool is_sealed() const { return ledger.marks().latest().is_sealed; }
   /// Lets the next leaders of an auto-delete queue know that it has had a consumer.
   void log_had_consumer();
   /// Makes an auto-delete queue last as if it had never had a consumer, also under later leaders.

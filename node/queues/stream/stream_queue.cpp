@@ -66,7 +66,7 @@ void StreamQueue::take(PublishBatch& batch, std::span<const RecordRef> records) 
   }
   const bool fresh = !over() && !records.empty() && !closed_ && verdict == Verdict::fresh;
   const bool is_too_old = batch.terms && taken_.received.may_have_forgotten(batch, host_);
-  if (fresh && !is_too_old && !host_.refuses_client(batch, records) &&
+  if (fresh && !is_too_old && !host_.refuses_client(def(), batch, records) &&
       !would_drop_live(batch, records) && log_.takes(batch, records))
     return append(batch, records);
   if (fresh && sequenced) taken_.producers.refused(batch.origin);

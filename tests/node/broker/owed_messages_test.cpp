@@ -280,9 +280,9 @@ TEST_F(OwedMessagesTest, ALeaderThatFollowsAProposedDeletionSendsNoCommit) {
   EXPECT_EQ(ready("copies"), 0U);
 }
 
-TEST_F(OwedMessagesTest, AQueueThatEndsUnannouncedFinishesTheCommitThatMeetsItsDeletion) {
+TEST_F(OwedMessagesTest, AQueueThatEndsUnsealedFinishesTheCommitThatMeetsItsDeletion) {
   begin_commit();
-  broker_->apply_all(broker_->queue_deleter().debts().unannounced_deletions_of({uid("jobs")}),
+  broker_->apply_all(broker_->queue_deleter().debts().unsealed_deletions_of({uid("jobs")}),
                      [](const Result<void>&) {});
   set_refusing("copies", true);
   committer_.send(1, amqp::TxCommit{});

@@ -146,7 +146,7 @@ void SessionEnds::commit(SessionChange change, Done done, std::function<bool()> 
   std::string vhost = change.change.vhost;
   std::vector<metadata::Command> commands;
   commands.emplace_back(std::move(change.change));
-  for (auto& deletion : broker_.queue_deleter().debts().unannounced_deletions_of(change.queues))
+  for (auto& deletion : broker_.queue_deleter().debts().unsealed_deletions_of(change.queues))
     commands.push_back(std::move(deletion));
   Done committed = [this, vhost = std::move(vhost), will_key = std::move(change.will_key),
                     done = std::move(done)](const Result<void>& result) {

@@ -43,6 +43,7 @@ bool QueueLifetime::owes_messages() const {
 
 void QueueLifetime::wind_up() {
   QueueState& state = queue_.state();
+  if (!state.settings->is_remainder) return state.host.want_delete(state.queue, "it is sealed");
   if (state.settings->inert || state.departures_behind || state.unready.is_settling()) return;
   if (!state.ready.empty()) purge_once(queue_, {});
   if (is_over()) state.host.want_delete(state.queue, "a remainder has sent all that it owed");
@@ -52,6 +53,7 @@ bool QueueLifetime::is_over() const {
   const QueueState& state = queue_.state();
   if (state.settings->is_remainder)
     return !state.settings->passive && state.ready.empty() && !owes_messages();
+  if (state.is_sealed()) return !state.settings->passive;
   if (consumer_count() != 0 || expects_consumers() || state.settings->passive) return false;
   if (state.auto_delete && state.had_consumer) return !state.settings->inert;
   return state.settings->expires_ms && !state.unready.dead_letters().is_held_up() &&

@@ -31,6 +31,7 @@ class QueueLifetime {
   /// Whether there are such messages, or messages that are about to become dead letters.
   bool owes_messages() const;
   /// Drops the messages that a remainder does not owe, and asks for its deletion when it is empty.
+  /// A sealed queue that is no remainder asks at once.
   void wind_up();
   /// The time at which on_timer() has work, or kNeverDue.
   Millis next_due() const;

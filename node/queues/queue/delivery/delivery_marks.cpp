@@ -64,6 +64,7 @@ void AppendedMarks::replace(LogIndex index, const DeliveryMarks& marks) {
   for (const auto& [scope, position] : marks.higher) raise(index, scope, position);
   latest_.had_consumer = marks.had_consumer;
   latest_.was_kept = marks.was_kept;
+  latest_.is_sealed = marks.is_sealed;
   latest_.roster = marks.roster;
 }
 

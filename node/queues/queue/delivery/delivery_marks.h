@@ -25,7 +25,8 @@ struct DeliveryMarks {
   Position all{0};                                       ///< the watermark of every scope
   LazyContainer<std::map<unsigned, Position>> higher{};  ///< the scopes that are beyond `all`
   bool had_consumer{false};                              ///< set only for an auto-delete queue
-  bool was_kept{false};  ///< it has forgotten a consumer; needs the feature flag lasting_transfers
+  bool was_kept{false};   ///< it has forgotten a consumer; needs the feature flag lasting_transfers
+  bool is_sealed{false};  ///< it anchors no more commits, and will be deleted; needs that flag too
   LazyContainer<Roster> roster{};
 
   Position of(unsigned scope) const {
@@ -44,7 +45,9 @@ struct DeliveryMarks {
   /// The highest watermark of any scope.
   Position reserved_below() const;
   /// Whether `all` says everything, so that the short form of the record suffices.
-  bool is_plain() const { return higher.empty() && !had_consumer && roster.empty() && !was_kept; }
+  bool is_plain() const {
+    return higher.empty() && !had_consumer && roster.empty() && !was_kept && !is_sealed;
+  }
   bool operator==(const DeliveryMarks&) const = default;
 };
 

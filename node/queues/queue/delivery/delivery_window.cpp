@@ -164,8 +164,9 @@ void DeliveryWindow::close(QueueState& state) {
     const Position first_fresh = missing == 0 ? end - 1 : state.ledger.next();
     lowered.push_back(std::min(before.of(level), std::max(first_fresh, use().out_of_order_end)));
   }
-  DeliveryMarks after{
-      std::ranges::min(lowered), {}, before.had_consumer, before.was_kept, before.roster};
+  DeliveryMarks after = before;
+  after.all = std::ranges::min(lowered);
+  after.higher = {};
   for (unsigned level = 0; level < lowered.size(); ++level) after.raise(level, lowered[level]);
   after.raise(DeliveryMarks::kPositions, before.reserved_below());
   state.ledger.replace_marks(after);

@@ -14,8 +14,6 @@ namespace {
 constexpr Millis kStagedPatienceMs = 15'000;
 /// A client waits this long for a target that refuses its part without being unavailable.
 constexpr Bound<Millis> kRefusalPatienceMs{"patience with a refusal", 10'000, 2'000};
-/// A proposed deletion is applied within this time, or the node's metadata is known to be outdated.
-constexpr Millis kDeletionSpreadMs = 5'000;
 constexpr Bound<std::uint64_t> kWaitingCommitsMax{"waiting commits", 8'192, 256};
 constexpr Bound<std::uint64_t> kDecidedCommitsMax{"decided commits", 65'536, 1'024};
 
@@ -104,9 +102,6 @@ void OpenCommits::inherit_parcel(Position p, const codec::Returns& mark) {
 /// A parcel is removed only when all targets have its messages, or when its deliveries have lost
 /// their marks. Deliveries without a parcel therefore belong to a commit that has arrived.
 void OpenCommits::end_take_over() {
-  // A leader with outdated metadata may have missed the deletion of its queue.
-  if (state_.queue.def().replicas.size() > 1 && !state_.host.cluster().freshness().is_current)
-    open().deleted_by = std::max(open().deleted_by, state_.host.steady_ms());
   if (!open_) return;
   std::erase_if(open_->parcels, [this](const auto& entry) {
     if (entry.second.commit == 0) settle(entry.second, true);
@@ -116,22 +111,9 @@ void OpenCommits::end_take_over() {
 
 // ---- parcels leave ------------------------------------------------------------------------------
 
-void OpenCommits::expect_deletion() {
-  open().deleted_by = state_.host.steady_ms() + kDeletionSpreadMs;
-}
-
-bool OpenCommits::expects_deletion() const {
-  return open_->deleted_by != 0 && !state_.settings->is_remainder &&
-         (state_.host.steady_ms() < open_->deleted_by ||
-          !state_.host.cluster().freshness().is_current);
-}
-
 /// One parcel leaves in each pump, even if the deliveries have used up its time.
 void OpenCommits::flush_open() {
-  if (!expects_deletion()) {
-    open_->deleted_by = 0;
-    while (send_next() && state_.has_time()) continue;
-  }
+  while (send_next() && state_.has_time()) continue;
   for (const PublishBatchRef& batch : std::exchange(open_->answers, {})) batch->answered();
 }
 
@@ -283,13 +265,10 @@ void OpenCommits::settle(const Parcel& parcel, bool takes_effect) {
 
 /// A line that is due already waits for a body, for the lease or for a turn, and needs no timer.
 Millis OpenCommits::next_due() const {
-  constexpr Millis kDeletionReviewMs = 100;
   if (!open_) return kNeverDue;
   const Millis now = state_.host.steady_ms();
   Millis due = lines().next_time().value_or(kNeverDue);
   if (due <= now && (state_.waits || state_.had_its_turn)) due = kNeverDue;
-  if (open_->deleted_by != 0 && open_->decided != 0)
-    due = std::max(open_->deleted_by, now + kDeletionReviewMs);
   if (state_.ledger.failed()) return kNeverDue;
   for (const auto& [id, until] : open_->deadlines) due = std::min(due, until);
   return due;
@@ -325,8 +304,7 @@ std::size_t OpenCommits::memory_bytes() const {
 }
 
 void OpenCommits::shrink() {
-  if (open_ && open_->commits.empty() && open_->answers.empty() && !expects_deletion())
-    open_.reset();
+  if (open_ && open_->commits.empty() && open_->answers.empty()) open_.reset();
 }
 
 /// The rest stays for close().

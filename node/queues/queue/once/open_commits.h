@@ -66,9 +66,6 @@ class OpenCommits {
   Millis next_due() const;
   /// The queue is deleted, or has another leader. Answers the waiting batches.
   void close(QueueError why);
-  /// The queue is about to be deleted without a remainder. New commits are not sent for some time,
-  /// so that each of them ends with the queue as a whole. Requires: no commit is decided.
-  void expect_deletion();
 
   std::uint64_t decided_count() const { return open_ ? open_->decided : 0; }
   /// The number of decided commits whose last parcels are below `end`. Those that a target has
@@ -116,7 +113,6 @@ class OpenCommits {
     std::vector<PublishBatchRef> answers;  ///< flush() gives them
     std::uint64_t bytes{0};
     std::uint64_t decided{0}, refused{0};
-    Millis deleted_by{0};  ///< steady; 0 = no deletion is expected
     Cursor cursor;
   };
 
@@ -125,7 +121,6 @@ class OpenCommits {
   TargetLines& lines() const { return state_.outbox().lines(TransferKind::parcel); }
   Commit& commit_of(Position p) const { return open_->commits.at(open_->parcels.at(p).commit); }
   void flush_open();
-  bool expects_deletion() const;
   bool send_next();
   bool send(Position p, bool is_first_attempt);
   void limit_wait(std::uint64_t id, const Commit& commit);

@@ -44,7 +44,8 @@ class StandaloneHost : public QueueHost {
   Millis due_ms(const QueueEndpoint&, const MessageView&) const override { return 0; }
   MessageKey key_of(const QueueEndpoint&, const MessageView&) const override { return {}; }
   void figures_changed(metadata::QueueUid) override {}
-  bool refuses_client(const PublishBatch&, std::span<const RecordRef>) const override {
+  bool refuses_client(const metadata::QueueDef&, const PublishBatch&,
+                      std::span<const RecordRef>) const override {
     return false;
   }
   std::optional<std::uint64_t> member_of(HolderId holder) const override {
