@@ -37,10 +37,11 @@ TEST_F(StreamFollowerTest, TheNextLeaderAppendsTheRestOfTheOutboxWhenTheMigratio
 
 TEST_F(StreamFollowerTest, AMigrationLosesNoPublisherReference) {
   constexpr std::size_t kReferences = TrackedNumbers::kMost + 200;
+  ASSERT_TRUE(take({.kind = FollowStep::Kind::begin, .number = 7, .ms = 1}, 0));
   for (std::size_t n = 0; n < kReferences; ++n) {
     FollowStep step{FollowStep::Kind::publisher, 5};
     step.name = std::to_string(n);
-    ASSERT_TRUE(take(step, n + 1));
+    ASSERT_TRUE(take(step, n + 2));
     if (n % 50 == 0) commit();
   }
   commit();
