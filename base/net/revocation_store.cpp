@@ -242,7 +242,7 @@ std::string_view RevocationStore::judge_node(const std::string& pem_chain, std::
   Chain chain = known == state_->node_chains.end() ? Chain{} : known->second;
   guard.unlock();
   if (chain.empty()) {
-    // A resumed session shows no intermediate authorities, so the learned ones stand in.
+    // The learned authorities include those of connections that are older than the file.
     chain = build_chain(parse_certificates(pem_chain), authorities());
     if (chain.empty()) return "has no known authority";
     const std::lock_guard again(state_->lock);

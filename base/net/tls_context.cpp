@@ -61,7 +61,6 @@ Result<void> load_own_certificate(SSL_CTX* context, const TlsOptions& options) {
 Result<void> load_authorities(SSL_CTX* context, const TlsOptions& options) {
   const bool serves = options.role == TlsRole::server;
   if (options.ca_file.empty() && (serves || !options.verify_peer)) return {};
-  // Revocation lists are added to the context's store, which therefore cannot be a shared one.
   if (!serves) {
     if (const auto done = trust_authorities(context, options.ca_file); !done)
       return unusable(options, "cacertfile", options.ca_file, done.error().text);

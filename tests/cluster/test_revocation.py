@@ -4,7 +4,7 @@ import pathlib
 import tempfile
 
 from authority import Authority
-from harness import case, eq, shows
+from harness import case, eq, shows, until
 from test_tls import CONF
 
 LISTS = """ssl_options.crl_check = true
@@ -35,16 +35,23 @@ def test_a_revoked_host_is_shut_out_and_an_outdated_list_splits_no_cluster(bed):
             issuer.publish(bed[name].etc / "lists")
         root.revoke("issuer")
         root.publish(bed["n3"].etc / "lists")
-    shows(bed.ctl("n1", "-n", "rabbit@n3", "status", code=None).text, "TLS certificate is revoked")
-    for path in (bed["n3"].etc / "lists").iterdir():
-        path.write_bytes(b"")
-    shows(bed.ctl("n3", "-n", "rabbit@n1", "status", code=None).text, "TLS certificate is revoked")
+        lists = {path: path.read_bytes() for path in (bed["n2"].etc / "lists").iterdir()}
+    for caller, callee in (("n1", "n3"), ("n3", "n1"), ("n3", "n2")):
+        until(lambda: "TLS certificate is revoked" in bed.ctl(caller, "-n", f"rabbit@{callee}", "status",
+                                                              code=None).text, "the refusal")
     bed.power_off("n3")
+    for path in (bed["n3"].etc / "lists").iterdir():
+        path.unlink()
+    download = bed["n3"].etc / "lists" / "download.crl"
+    download.write_bytes(b"")
     bed.start("n3", wait=False)
+    bed.await_log("n3", "starts without some lists")
+    bed.await_log("n3", "refuses certificates of CN=issuer")
+    shows(bed.ctl("n1", "-n", "rabbit@n3", "status", code=None).text, "covered by no revocation list")
+    download.write_bytes(b"".join(lists.values()))
     for name in ("n1", "n2"):
         bed.await_log(name, "handshake refused: .*rabbit@n3 .*revoked",
                       "the node's TLS certificate is revoked")
         bed.await_log("n3", f"peer=rabbit@{name} .*the caller's TLS certificate is revoked")
-    bed.await_log("n3", "starts without some lists")
     eq(bed.running("n1"), {"n1", "n2"})
     bed.channel("n2").queue_declare("q", durable=True)

@@ -1,7 +1,9 @@
 """Certificate revocation lists for clients. The table of verdicts also holds for RabbitMQ."""
 
+import json
 import socket
 import ssl
+import time
 
 from authority import Authority
 from harness import case, eq, has, until
@@ -44,6 +46,13 @@ class Site:
                 return probe.connect_ex(("127.0.0.1", self.port)) == 0
         self.node.start()
         until(is_open, "the TLS port", 30)
+
+    def states(self):
+        rows = json.loads(self.node.ctl("list_revocation_lists", "--formatter", "json").out)
+        return sorted(row["state"] for row in rows)
+
+    def await_verdict(self, text):
+        until(lambda: text in self.node.ctl("verdict", check=False).out, text, 30)
 
     def admits(self, name):
         """Whether the node starts AMQP with this client, which resumes its TLS session if it can."""
@@ -100,6 +109,11 @@ def test_a_new_list_takes_effect_without_a_restart_and_a_broken_one_changes_noth
     until(lambda: "holds no complete list" in site.node.log_text(), "the warning", 30)
     eq([site.admits("good"), site.admits("stolen")], [True, False])
     has(site.node.log_text(), "certificate revoked")
+    eq(site.states(), ["in_force", "unreadable"])
+    site.await_verdict("cannot be read")
+    site.issuer.publish(site.lists, is_outdated=True)
+    site.await_verdict("expired at 2020-01-02")
+    eq(site.states(), ["outdated"])
     site.node.stop()
 
 
@@ -116,4 +130,15 @@ def test_a_failed_download_stops_no_start_and_a_delta_list_hides_no_base(env):
     (site.lists / "issuer.pem").write_bytes((site.issuer.folder / "ca.pem").read_bytes())
     until(lambda: site.admits("good"), "the lists", 30)
     eq(site.admits("stolen"), False)
+    site.node.stop()
+
+
+@case(node="own", oracle=False, reason="RabbitMQ resumes no TLS 1.3 session by default")
+def test_an_expired_certificate_cannot_resume_its_session(env):
+    site = Site(env, "false", is_advanced=False)
+    site.start()
+    site.issuer.issue("brief", ends=time.time() + 15)
+    eq([site.admits("brief"), site.admits("brief")], [True, True])
+    until(lambda: not site.admits("brief"), "the refusal", 45)
+    has(site.node.log_text(), "certificate has expired")
     site.node.stop()

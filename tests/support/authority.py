@@ -2,12 +2,18 @@
 
 import pathlib
 import subprocess
+import time
 
 SETTINGS = """[ca]
 default_ca = own
 [own]
 database = index
 default_md = sha256
+new_certs_dir = .
+rand_serial = yes
+policy = any
+[any]
+commonName = supplied
 [delta]
 database = empty
 default_md = sha256
@@ -51,11 +57,13 @@ class Authority:
     def run_ca(self, *words: str) -> None:
         self.openssl("ca", "-config", "ca.cnf", "-cert", "ca.pem", "-keyfile", "ca.key", *words)
 
-    def issue(self, name: str, kind: str = "leaf") -> None:
+    def issue(self, name: str, kind: str = "leaf", ends: float | None = None) -> None:
         """Writes `name`.key, and `name`.pem with the certificate and that of an intermediate authority."""
         self.openssl("req", *NEW_KEY, "-keyout", f"{name}.key", "-out", "request", "-subj", f"/CN={name}")
-        own = self.openssl("x509", "-req", "-in", "request", "-CA", "ca.pem", "-CAkey", "ca.key",
-                           "-days", "2", "-extfile", "ca.cnf", "-extensions", kind)
+        end = time.strftime("%y%m%d%H%M%SZ", time.gmtime(ends or time.time() + 2 * 86400))
+        self.run_ca("-batch", "-notext", "-in", "request", "-out", "issued", "-enddate", end,
+                    "-extensions", kind)
+        own = self.read("issued")
         (self.folder / f"{name}.pem").write_bytes(own + self.read("ca.pem") * bool(self.parent))
 
     def revoke(self, name: str) -> None:

@@ -106,9 +106,14 @@ Wire wire_of(const grpc::AuthContext* context) {
 }
 
 Result<> check_revocation(const grpc::CallbackServerContext& call) {
-  if (!checks_revocation_lists()) return {};
+  if (!encryption_policy().verifies_certificates) return {};
   const auto context = call.auth_context();
   if (context == nullptr) return {};
+  // Nodes and tools never resume a session, in which gRPC would accept an expired certificate.
+  if (const auto reused = context->FindPropertyValues(GRPC_SSL_SESSION_REUSED_PROPERTY);
+      !reused.empty() && reused.front() == "true")
+    return make_error(Errc::unsupported, "the inter-node port takes no resumed TLS session");
+  if (!checks_revocation_lists()) return {};
   std::string chain;
   for (const char* part : {GRPC_X509_PEM_CERT_PROPERTY_NAME, GRPC_X509_PEM_CERT_CHAIN_PROPERTY_NAME})
     for (const grpc::string_ref& pem : context->FindPropertyValues(part)) chain.append(pem.data(), pem.size());

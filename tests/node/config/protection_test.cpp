@@ -20,6 +20,21 @@ constexpr const char* kTermsFile = "/etc/rabbitmq/advanced.config";
 const std::string kWithTokens = "auth_backends.1 = oauth2\nauth_oauth2.signing_keys.k = /k\n";
 const std::string kWithCertificate = "ssl_options.certfile = /c\nssl_options.keyfile = /k\n";
 
+TEST_F(ProtectionTest, AMisplacedCheckOfCertificatesStopsTheStart) {
+  for (const char* terms :
+       {"{rabbit, [{ssl_options, []}, {crl_check, true}]}",
+        "{rabbit, [{ssl_option, [{crl_check, peer}]}]}", "{rabbit, [{verify, verify_peer}]}",
+        "{rabbit, [{fail_if_no_peer_cert, true}]}", "{ssl_options, [{crl_check, true}]}",
+        "{ssl, [{crl_check, peer}]}", "{kernel, [{ssl_options, [{crl_check, best_effort}]}]}",
+        "{rabbitmq_management, [{crl_check, true}]}",
+        "{rabbitmq_mqtt, [{ssl_options, [{crl_check, true}]}]}"}) {
+    files.add(kTermsFile, std::string("[") + terms + "].");
+    EXPECT_TRUE(contains(refusal(""), "ssl_options")) << terms;
+  }
+  files.add(kTermsFile, "[{rabbit, [{crl_check, false}]}].");
+  EXPECT_TRUE(load());
+}
+
 TEST_F(ProtectionTest, KeysThatCannotWorkNameTheirReplacement) {
   const Refusals all{
       {"trust_store.directory = /t", "ssl_options.cacertfile"},
