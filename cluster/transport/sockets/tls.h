@@ -22,8 +22,9 @@ std::shared_ptr<grpc::ChannelCredentials> channel_credentials(Wire wire, std::sh
 std::shared_ptr<grpc::ServerCredentials> server_credentials(Wire wire);
 /// The kind of connection on which a call has arrived.
 Wire wire_of(const grpc::AuthContext* context);
-/// Errors: unsupported if the revocation lists refuse the caller. gRPC's own check knows no lists that
-/// change, and a session outlasts its connection, so each call is checked.
+/// Errors: unsupported if the revocation lists refuse the caller, or if it has resumed a TLS session.
+/// gRPC's own check knows no lists that change, and a session outlasts its connection, so each call
+/// is checked.
 Result<> check_revocation(const grpc::CallbackServerContext& call);
 
 }  // namespace warren::transport
