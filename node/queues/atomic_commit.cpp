@@ -284,12 +284,16 @@ void AtomicCommit::send(QueueEndpoint& queue, BlockRef block, std::span<const Re
 void AtomicCommit::on_answer(const PublishBatch& batch) {
   if (batch.rejected.empty() && !batch.lost)
     return has_sent_decision_ ? finish(CommitResult::stored) : later(&AtomicCommit::send_piece);
+  const TransferHost& host = links_.queues;
   for (const Refusal& refusal : batch.refusals) {
+    // A sealed anchor refuses the commit before its deletion is applied.
+    if (refusal.reason == RefusalReason::unavailable && refusal.queue == anchor_uid_ &&
+        batch.terms->commit && host.has_lasting_transfers())
+      return finish(CommitResult::deleted);
     if (refusal.reason == RefusalReason::maxlen) return finish(CommitResult::full);
     if (refusal.reason == RefusalReason::not_held) return finish(CommitResult::not_held);
   }
   // An anchor that is being dropped answers while it still has an endpoint.
-  const TransferHost& host = links_.queues;
   if (!find_queue(anchor_uid_) || host.is_deleted(anchor_uid_))
     return finish(CommitResult::deleted);
   finish(has_sent_decision_ ? CommitResult::unknown : CommitResult::unavailable);

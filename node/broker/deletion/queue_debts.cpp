@@ -249,12 +249,13 @@ bool QueueDebts::has_debts(metadata::QueueUid uid) const {
 
 /// A copy that has missed the renaming of a remainder would take commits if it became the leader.
 bool QueueDebts::needs_seal(const metadata::QueueDef& def) const {
-  return AtomicCommit::takes_part(def) && (metadata::is_remainder(def) || may_remain(def));
+  return has_lasting_transfers(broker_) && AtomicCommit::takes_part(def) &&
+         (metadata::is_remainder(def) || may_remain(def));
 }
 
 bool QueueDebts::must_remain(const metadata::QueueDef& def, bool is_sealed) const {
-  return may_remain(def) && (!broker_.queues().served(def.uid) || has_debts(def.uid) ||
-                             (AtomicCommit::takes_part(def) && !is_sealed));
+  const bool knows_debts = def.moves() ? is_sealed : broker_.queues().is_home(def);
+  return may_remain(def) && (!knows_debts || has_debts(def.uid));
 }
 
 metadata::DeleteQueue QueueDebts::deletion_of(const metadata::QueueDef& def,

@@ -198,7 +198,9 @@ void DeletionNotices::tick() {
   if (!broker_.env().freshness().is_current) return;
   const Millis oldest = broker_.steady_ms() - kProposalLifeMs;
   std::erase_if(queues_, [oldest](const auto& notice) { return notice.second < oldest; });
-  std::erase_if(vhosts_, [&](const auto& notice) { return notice.second < oldest; });
+  std::erase_if(vhosts_, [&](const auto& notice) {
+    return notice.second < oldest || broker_.catalogue().find_vhost(notice.first) == nullptr;
+  });
 }
 
 void propose_unless_copies_are_unseen(Broker& broker, std::vector<metadata::Command> commands,

@@ -126,7 +126,7 @@ bool Queue::came_before(PublishBatch& batch, std::span<const RecordRef> records)
     case Producers::Verdict::fresh: return false;
     case Producers::Verdict::known: ledger_.answer_at(ledger_.last_index(), batch, records); return true;
     case Producers::Verdict::doubtful:
-      for (const RecordRef& record : records) batch.reject(record.number, def_->uid);
+      batch.reject(records, def_->uid, batch.terms && batch.terms->commit ? RefusalReason::outage : RefusalReason::unavailable);
       break;
     case Producers::Verdict::stale: batch.lost = true; break;
   }

@@ -271,11 +271,12 @@ TEST_F(OwedMessagesTest, ACommitThatMeetsAProposedDeletionOfItsAnchorSendsNothin
 TEST_F(OwedMessagesTest, ALeaderThatFollowsAProposedDeletionSendsNoCommit) {
   begin_commit();
   broker_->delete_queue(broker_->endpoint("/", "jobs"), {}, [](const QueueDeletion&) {});
+  sync_queues();
   broker_->queues().won(uid("jobs"), 2);
   sync_queues();
   committer_.send(1, amqp::TxCommit{});
   sync_queues();
-  EXPECT_EQ(ServedContents::owed_commits(*broker_->queue("/", "jobs"), ~Position{0}, true), 1U);
+  EXPECT_EQ(ServedContents::owed_commits(*broker_->queue("/", "jobs"), ~Position{0}, true), 0U);
   sync();
   EXPECT_EQ(ready("copies"), 0U);
 }
@@ -296,6 +297,7 @@ TEST_F(OwedMessagesTest, AQueueThatEndsUnsealedFinishesTheCommitThatMeetsItsDele
 
 TEST_F(OwedMessagesTest, ACommitGoesOnIfTheDeletionOfItsAnchorFails) {
   begin_commit();
+  add_peers();
   env_.majority = false;
   EXPECT_FALSE(delete_queue("jobs").result);
   committer_.send(1, amqp::TxCommit{});

@@ -101,6 +101,32 @@ TEST(OldViewTest, AQueueIsNotDeletedWhileItsCutOffNodeConfirms) {
   });
 }
 
+TEST(OldViewTest, ANodeThatIsCutOffDuringTheDeletionOfItsQueueConfirmsNothingMore) {
+  using metadata::QueueType;
+  sites::run_seeds(4, 40, [](World& world, std::uint64_t seed) {
+    Site site(world, 3);
+    install_idle(site);
+    Machine &first = site.machine(0), &lone = site.machine(2);
+    const metadata::QueueUid uid =
+        declare_replaced(lone, seed % 2 == 0 ? QueueType::classic : QueueType::stream, 1);
+    const SteadyPublisher publisher(lone);
+    ASSERT_TRUE(site.run_until(5'000, [&] { return !publisher.confirmed.empty(); }));
+    // The ping is answered before the cut, and the deletion is not committed yet.
+    for (Machine* machine : {&first, &site.machine(1)}) machine->disc.slow_down(400'000);
+    first.app()->broker().apply(seed % 4 < 2 ? metadata::Command(metadata::DeleteVhost{"/"})
+                                             : metadata::DeleteQueue{"/", kReplaced},
+                                [](const Result<void>&) {});
+    site.run_for(20);
+    cut_off(site, lone);
+    ASSERT_TRUE(
+        site.run_until(10'000, [&] { return !lone.app()->broker().env().freshness().is_current; }));
+    const std::uint64_t before = publisher.published;
+    site.run_for(10'000);
+    ASSERT_NE(lone.app()->broker().catalogue().find_queue(uid), nullptr);
+    EXPECT_LE(*publisher.confirmed.rbegin(), before);
+  });
+}
+
 /// The restored node has forgotten the deletion, and the cut-off one has missed it. Together they
 /// are a majority of the queue's copies.
 TEST(OldViewTest, ARestoredNodeAndACutOffNodeReviveNoDeletedQueue) {

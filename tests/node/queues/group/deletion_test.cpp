@@ -11,9 +11,9 @@ namespace warren::broker::test {
 namespace {
 
 /// The queue `q` has a copy on each node, and may keep dead letters for `target`.
-class AnnouncedDeletionTest : public GroupTest {
+class SealedDeletionTest : public GroupTest {
  protected:
-  AnnouncedDeletionTest() {
+  SealedDeletionTest() {
     metadata::PutCluster cluster;
     cluster.def = {std::string(16, 'c'), "rabbit@n1", {"lasting_transfers"}};
     everywhere(cluster);
@@ -61,32 +61,51 @@ class AnnouncedDeletionTest : public GroupTest {
   std::optional<QueueDeletion> deletion_;
 };
 
-TEST_F(AnnouncedDeletionTest, AQueueLeavesNoRemainderIfAllCopiesHaveAnswered) {
+TEST_F(SealedDeletionTest, AQueueThatOwesNothingLeavesNoRemainderEvenIfACopyIsCutOff) {
+  part(2, 3);
   delete_through(2, "q");
+  EXPECT_TRUE(deletion_ && deletion_->result);
   EXPECT_FALSE(is_listed("q"));
   EXPECT_FALSE(has_left_remainder());
 }
 
-TEST_F(AnnouncedDeletionTest, AQueueDecidesAsARemainderIfACopyIsCutOffFromTheProposer) {
-  part(2, 3);
+TEST_F(SealedDeletionTest, AQueueWithoutALeaderDecidesAsARemainder) {
+  kill(1);
+  for (const MemberId member : {2, 3}) give_up(member, 1, true);
   delete_through(2, "q");
+  pass_seconds(40);
   EXPECT_TRUE(has_left_remainder());
-  pass_seconds(1);
-  EXPECT_TRUE(deletion_.has_value());
+  elect(3);
+  pass_seconds(5);
   EXPECT_EQ(broker(2).catalogue().find_queue(uid_), nullptr);
 }
 
-TEST_F(AnnouncedDeletionTest, TheLeaderProposesNoDeletionBeforeASilentCopyIsGivenUp) {
-  net_.stalled = {1, 3};
+TEST_F(SealedDeletionTest, TheLeaderProposesNoDeletionBeforeItsSealIsCommitted) {
   broker(1).queue_deleter().end_if(uid_, {.unused = true}, [](const QueueDeletion&) {});
-  run();
+  settle();
   EXPECT_TRUE(is_listed("q"));
-  pass_seconds(4);
+  run();
   EXPECT_FALSE(is_listed("q"));
-  EXPECT_TRUE(has_left_remainder());
+  EXPECT_FALSE(has_left_remainder());
 }
 
-TEST_F(AnnouncedDeletionTest, AQueueIsNotKnownToBeEmptyWhileASourceHasNoLeader) {
+TEST_F(SealedDeletionTest, TheNextLeaderOfASealedQueueTakesNothingAndDeletesIt) {
+  broker(1).queue_deleter().end_if(uid_, {.unused = true}, [](const QueueDeletion&) {});
+  settle();
+  node(3).env->majority = false;
+  elect(3, SIZE_MAX);
+  run();
+  auto& client = client_on(3);
+  confirms_on(client);
+  client.send(publish_frame(1, Pub{"", "q", "late"}));
+  run();
+  EXPECT_EQ(stats().ready, 0U);
+  node(3).env->majority = true;
+  pass_seconds(2);
+  EXPECT_EQ(broker(2).catalogue().find_queue(uid_), nullptr);
+}
+
+TEST_F(SealedDeletionTest, AQueueIsNotKnownToBeEmptyWhileASourceHasNoLeader) {
   kill(1);
   for (const MemberId member : {2, 3}) give_up(member, 1, true);
   pass(50);
@@ -95,7 +114,7 @@ TEST_F(AnnouncedDeletionTest, AQueueIsNotKnownToBeEmptyWhileASourceHasNoLeader) 
   EXPECT_FALSE(is_listed("target"));
 }
 
-TEST_F(AnnouncedDeletionTest, AQueueWithoutALeaderDelaysNoDeletionOfAQueueThatItCannotReach) {
+TEST_F(SealedDeletionTest, AQueueWithoutALeaderDelaysNoDeletionOfAQueueThatItCannotReach) {
   queue_on(2, "unrelated");
   kill(1);
   for (const MemberId member : {2U, 3U}) give_up(member, 1);
@@ -104,22 +123,21 @@ TEST_F(AnnouncedDeletionTest, AQueueWithoutALeaderDelaysNoDeletionOfAQueueThatIt
   EXPECT_FALSE(is_listed("unrelated"));
 }
 
-TEST_F(AnnouncedDeletionTest, TheEndOfARemainderIsAnnouncedToItsCopiesToo) {
+TEST_F(SealedDeletionTest, ARemainderIsSealedBeforeItEnds) {
   const QueueDebts& debts = broker(1).queue_deleter().debts();
-  net_.stalled = {1, 3};
   everywhere(debts.deletion_of(*broker(1).catalogue().find_queue(uid_), true));
-  pass_seconds(1);
+  settle();
   EXPECT_NE(broker(2).catalogue().find_queue(uid_), nullptr);
-  pass_seconds(5);
+  pass_seconds(1);
   EXPECT_EQ(broker(2).catalogue().find_queue(uid_), nullptr);
 }
 
-TEST_F(AnnouncedDeletionTest, AQueueIsNotKnownToBeEmptyWhileANodeIsSilent) {
+TEST_F(SealedDeletionTest, AQueueIsNotKnownToBeEmptyWhileANodeIsSilent) {
   net_.stalled = {2, 1};
   expect_target_to_stay();
 }
 
-TEST_F(AnnouncedDeletionTest, AnEmptyQueueIsDeletedOnceItsSourceHasTheNextLeader) {
+TEST_F(SealedDeletionTest, AnEmptyQueueIsDeletedOnceItsSourceHasTheNextLeader) {
   kill(1);
   delete_through(2, "target", {.empty = true});
   pass_seconds(1);
