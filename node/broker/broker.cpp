@@ -156,7 +156,8 @@ void Broker::propose(std::vector<metadata::Command> commands, std::function<void
     if (--*left != 0) return;
     if (*unrouted != 0)
       return done(std::vector<Result<void>>(all->size(), make_error(Errc::unavailable,
-          "dead letters that may need this exchange, binding or policy wait for a queue that takes none; nothing was changed")));
+          "dead letters that may need this exchange, binding or policy wait for a queue that takes none; nothing was changed. "
+          "Let that queue take messages again (raise its limit, consume from it or start its nodes) or delete it, and try again")));
     if (!has_gone_after_delay(requester, steady_ms() - since))
       return propose_unless_copies_are_unseen(*this, *all, done, requester);
     done(std::vector<Result<void>>(all->size(), make_error(Errc::timeout, "the caller has left before the change was proposed")));

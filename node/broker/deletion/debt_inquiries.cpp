@@ -7,6 +7,7 @@
 
 #include "base/bound.h"
 #include "node/broker/broker.h"
+#include "node/broker/deletion/route_losses.h"
 #include "node/broker/deletion/route_sources.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/queues/contents/served_contents.h"
@@ -37,6 +38,7 @@ struct RemovedRoutes {
   std::optional<std::string> destination{};  ///< A policy may change the route of any queue.
   metadata::QueueUid queue{0};               ///< 0 = the destination is an exchange
   std::optional<ExchangeNames> sources{};    ///< found when they are first needed
+  std::unique_ptr<RouteLosses> losses{};
 
   bool may_carry_from(const Broker& broker, const std::string& exchange) {
     if (!sources) sources = exchanges_leading_to(broker, vhost, *destination, queue != 0);
@@ -52,16 +54,15 @@ struct RemovedRoutes {
     return queue != 0 && settings.dead_letter_routing_key.value_or(*destination) == *destination;
   }
 
-  /// The share of one source in the answer. Stuck letters have unknown targets. The strategy
-  /// at-least-once keeps a letter that has lost its binding, but a policy can end that strategy.
+  /// The share of one source in the answer. Stuck letters have unknown targets.
   std::uint64_t count_in(Broker& broker, metadata::QueueUid uid, bool may_carry) const {
     const std::uint64_t stuck = may_carry ? broker.queue_deleter().debts().stuck_letters(uid) : 0;
     if (queue != 0) return std::max(stuck, broker.queues().sender().owed(uid, queue));
     if (stuck == 0) return 0;
     const auto source = broker.queues().queue(uid);
-    if (!source->settings().dead_letter_at_least_once)
-      return ServedContents::unsent_letters(*source);
-    return destination ? 0 : stuck;
+    if (!losses->affect(source->def(), source->settings())) return 0;
+    return source->settings().dead_letter_at_least_once ? stuck
+                                                        : ServedContents::unsent_letters(*source);
   }
 };
 
@@ -184,6 +185,7 @@ void DebtInquiries::answer(const metadata::Command& removal, Done done) {
   auto found = routes_removed_by(removal);
   if (!found) return done({});
   const auto routes = std::make_shared<RemovedRoutes>(std::move(*found));
+  routes->losses = std::make_unique<RouteLosses>(broker_, removal);
   const auto inquiry = std::make_shared<Inquiry>(Inquiry{std::move(done)});
   // Only its own node knows of every fault of a queue.
   if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&removal))

@@ -443,17 +443,21 @@ TEST_F(OwedMessagesTest, TheRemovalOfARouteIsRefusedWhileLettersAreStuckWithoutI
   }
   ASSERT_TRUE(removal && !*removal);
   EXPECT_EQ(removal->error().code, Errc::unavailable);
-  const metadata::PolicyDef policy{
-      .vhost = "/", .name = "p", .pattern = "jobs", .apply_to = "queues", .definition = "{}"};
-  const metadata::BindingDef subscription{"/", "dlx", "passing"};
-  for (const metadata::Command& other : std::vector<metadata::Command>{
-           metadata::PutPolicy{policy}, metadata::Unbind{subscription}}) {
+  const auto goes_on = [&](const metadata::Command& change) {
     removal.reset();
-    broker_->apply(other, [&removal](const Result<void>& result) { removal = result; });
+    broker_->apply(change, [&removal](const Result<void>& result) { removal = result; });
     env_.sync_metadata();
-    ASSERT_TRUE(removal && !*removal);
-    EXPECT_EQ(removal->error().code, Errc::unavailable);
-  }
+    return removal.value().has_value();
+  };
+  const auto policy = [](const char* pattern, const char* definition) {
+    return metadata::PutPolicy{{"/", pattern, pattern, "queues", definition}};
+  };
+  EXPECT_FALSE(goes_on(policy("jobs", R"({"dead-letter-routing-key":"elsewhere"})")));
+  EXPECT_FALSE(goes_on(metadata::Unbind{{"/", "dlx", "failed"}}));
+  EXPECT_TRUE(goes_on(policy("failed", R"({"max-length":1000})")));
+  EXPECT_TRUE(goes_on(policy("jobs", R"({"max-length":1000})")));
+  EXPECT_TRUE(goes_on(metadata::DeletePolicy{"/", "failed"}));
+  EXPECT_TRUE(goes_on(metadata::Unbind{{"/", "dlx", "passing"}}));
   pass_seconds(1);
   EXPECT_EQ(ready("failed"), kJobs);
   remove_exchange();
