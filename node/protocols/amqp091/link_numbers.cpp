@@ -47,7 +47,9 @@ std::optional<Transfer> LinkNumbers::by_offsets(std::uint32_t count) {
 /// The finished numbers join the ranges of a queue that gets only some of the messages.
 Transfer LinkNumbers::by_sequence(const PublishBatch& batch,
                                   std::optional<NumberRange> kept) const {
-  Transfer transfer{source_, 1};
+  constexpr std::uint64_t kHourMs = 3'600'000;
+  const std::uint64_t hour = 1 + static_cast<std::uint64_t>(broker_.env().wall_ms()) / kHourMs;
+  Transfer transfer{source_, hour, hour};
   const std::uint64_t answered_end = *unsettled_.begin();
   transfer.finished.push_back({0, kept ? std::min(kept->first, answered_end) : answered_end});
   if (kept && kept->end < answered_end) transfer.finished.push_back({kept->end, answered_end});

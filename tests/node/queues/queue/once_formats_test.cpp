@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/queues/queue/once/fingerprint_log.h"
+#include "node/queues/queue/once/link_source.h"
 #include "node/queues/queue/once/received_transfers.h"
 #include "node/queues/queue/publishing/publisher_traits.h"
 
@@ -55,6 +56,25 @@ TEST(ReceivedTransfers, ATenureStaysWhileItsSourceHasUnfinishedTransfersInIt) {
   EXPECT_TRUE(received.contains(7, {kTenures, 1}));
   received.add({8, 1, 1, {{1, 2}}, {7}});
   EXPECT_FALSE(received.contains(7, {kTenures, 1})) << "its queue is deleted";
+}
+
+TEST(ReceivedTransfers, ALinkIsForgottenOnlyAfterManyHoursOfOtherTransfers) {
+  struct Host : TransferHost {
+    bool is_deleted(metadata::QueueUid) const override { return true; }
+  } const host;
+  ReceivedTransfers received;
+  const auto take = [&](metadata::QueueUid source, std::uint64_t hour) {
+    const RecordRef record{0, 0};
+    received.add(received.receipt_for({source, hour, hour, {}, {1}}, {&record, 1}, host));
+  };
+  constexpr std::uint64_t kLinks = 200;
+  for (std::uint64_t n = 0; n < kLinks; ++n) take(link_source(n), 1);
+  take(7, 1);
+  take(link_source(1), 1'000);  // after a long outage
+  for (std::uint64_t n = 0; n < kLinks; ++n) ASSERT_TRUE(received.contains(link_source(n), {1, 1}));
+  for (std::uint64_t hour = 1'001; hour < 1'030; ++hour) take(link_source(hour), hour);
+  EXPECT_FALSE(received.contains(link_source(0), {1, 1}));
+  EXPECT_TRUE(received.contains(link_source(1'010), {1'010, 1}));
 }
 
 TEST(FingerprintLog, ItsRowsRestoreTheFingerprintsThatAreNotForgotten) {
