@@ -142,7 +142,8 @@ void Publishers::resend_held() {
   if (is_fenced_)
     close_unanswered(
         "another connection has asked for the last publishing id of a named publisher whose "
-        "messages were waiting; those messages are not stored");
+        "messages were waiting, or its name is new and the stream has no room for further "
+        "publisher references; those messages are not stored");
   if (std::exchange(held_bytes_, context_.held_bytes()) != 0) context_.session.touch();
 }
 

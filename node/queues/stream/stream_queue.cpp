@@ -110,10 +110,12 @@ void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records
   const bool to_outbox = follows();
   const MessageView head(batch.block->data() + records.front().offset);
   if (head.has_native()) keep_references(1);
-  auto own = taken_.packs.admit(head, *index_, next_, host_.wall_ms());
-  if (own && own->refused) {
+  const bool is_full = head.has_native() && exceeds_references(*index_, head);
+  auto own = is_full ? std::nullopt : taken_.packs.admit(head, *index_, next_, host_.wall_ms());
+  if (is_full || (own && own->refused)) {
     if (batch.origin.sequence != 0) taken_.producers.refused(batch.origin);
-    batch.reject(records.front().number);
+    is_full ? batch.reject(records.front().number, def().uid, RefusalReason::maxlen)
+            : batch.reject(records.front().number);
     return batch.answered();
   }
   if (own && !own->log_record.empty())

@@ -39,6 +39,10 @@ std::size_t first_pack(std::span<const PublishedEntry> entries) {
   return n;
 }
 
+bool is_refused_as_full(const broker::PublishBatch& batch) {
+  return !batch.refusals.empty() && batch.refusals.front().reason == broker::RefusalReason::maxlen;
+}
+
 Result<StreamFacts> facts_of(const broker::LeaderReply& reply) {
   if (reply.error != broker::QueueError::none) return query_failure(reply.error);
   if (auto facts = broker::decode_facts(reply.facts)) return std::move(*facts);
@@ -202,6 +206,9 @@ class StreamHandle::State final : public broker::Publisher,
       const Step step = std::move(steps_.front());
       steps_.pop_front();
       refused_ = refused_ || (step.batch && (step.batch->lost || !step.batch->rejected.empty()));
+      // The stream has no room for the reference, so the held packs are given up as after a fence.
+      if (step.batch && is_refused_as_full(*step.batch) && !std::exchange(fenced, true))
+        notify_held();
       if (!step.last) continue;
       const bool stored = !std::exchange(refused_, false);
       if (step.done) step.done(stored);

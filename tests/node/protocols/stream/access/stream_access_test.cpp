@@ -14,6 +14,7 @@
 #include "node/protocols/stream/access/stream_handle.h"
 #include "node/protocols/stream/access/unconfirmed_packs.h"
 #include "node/queues/contents/slice_loader.h"
+#include "node/queues/stream/kept_references.h"
 #include "node/queues/stream/pack_messages.h"
 #include "tests/node/queues/stream/stream_fixture.h"
 
@@ -479,6 +480,19 @@ TEST_F(StreamAccess, APublisherReferenceLastsAsLongAsItsMessages) {
   EXPECT_EQ(facts("").sequences.size(), left);
   send(std::to_string(kReferences - left), {1});
   EXPECT_EQ(machine_.index()->next(), kReferences + 1);
+}
+
+TEST_F(StreamAccess, AStreamWithTooManyReferencesTakesOnlyKnownPublishers) {
+  TrackedNumbers& ids = machine_.index()->sequences();
+  ids.set(kKeepingReference, 0, 1);
+  for (std::size_t n = 0; n < kPublisherReferencesMax; ++n) ids.set(std::to_string(n), 1, 1);
+  StreamHandle handle(link());
+  send(handle, "new", {1});
+  settle_all();
+  EXPECT_TRUE(handle.is_fenced());
+  EXPECT_EQ(machine_.index()->messages(), 0U);
+  send("0", {1, 2});
+  EXPECT_EQ(machine_.index()->messages(), 1U);
 }
 
 TEST(TrackedNumbersBound, TheReferencesWrittenLongestAgoAreDropped) {
