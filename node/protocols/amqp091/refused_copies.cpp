@@ -36,7 +36,7 @@ std::optional<std::vector<metadata::QueueUid>> RefusedCopies::current_route(
     const MessageView& message) const {
   amqp::PropertiesScan scan;
   std::vector<std::string_view> extra_keys;
-  if (message.exchange().empty() || !amqp::scan_properties(message.props(), scan) ||
+  if (!amqp::scan_properties(message.props(), scan) ||
       (scan.has_extra_keys && !collect_extra_keys(scan.headers, extra_keys)))
     return std::nullopt;
   std::vector<metadata::QueueUid> routed;
@@ -46,7 +46,9 @@ std::optional<std::vector<metadata::QueueUid>> RefusedCopies::current_route(
 }
 
 bool RefusedCopies::has_another_route(const Kept& kept, metadata::QueueUid queue) const {
-  const auto route = current_route(MessageView(kept.block->data()));
+  const MessageView message(kept.block->data());
+  if (message.exchange().empty()) return false;  // The default exchange has no bindings.
+  const auto route = current_route(message);
   return route && (route->size() != kept.lacking || std::ranges::count(*route, queue) == 0);
 }
 
