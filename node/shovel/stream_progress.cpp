@@ -33,7 +33,10 @@ void StreamProgress::on_subscribed() {
 }
 
 void StreamProgress::resume_in(FieldTable& arguments) const {
-  if (place_) arguments.set(std::string(kStreamOffsetName), FieldValue(place_->offset));
+  if (!place_) return;
+  const bool is_rewound = place_->offset < 0;
+  arguments.set(std::string(kStreamOffsetName),
+                is_rewound ? FieldValue("first") : FieldValue(place_->offset));
 }
 
 /// A first offset above the place means that the retention has removed that message.

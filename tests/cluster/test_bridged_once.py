@@ -91,6 +91,18 @@ def test_a_shovel_continues_in_its_stream_after_a_switchover(bed):
     eq(append_last(bed, "s1"), numbers(5))
 
 
+@case(1, second_site=1, weight=6, oracle=False)
+def test_a_shovel_skips_nothing_after_an_unplanned_promotion(bed):
+    """The empty destination stands for one whose copy is behind that of the place."""
+    copy_stream(bed, 5)
+    bed.ctl("n1", "purge_queue", "work")
+    follow(bed, "s1", ("n1",))
+    caught_up(bed, "s1")
+    bed["n1"].kill()
+    standby(bed, "s1", "promote", "--force")
+    eq(append_last(bed, "s1"), numbers(5))
+
+
 @case(1, weight=3, oracle=False)
 def test_a_shovel_resumes_without_its_delay_when_its_destination_is_declared_again(bed):
     def await_state(state):
@@ -102,6 +114,22 @@ def test_a_shovel_resumes_without_its_delay_when_its_destination_is_declared_aga
     await_state("terminated")
     declare(bed, "n1", "work")
     await_lengths(bed, "n1", jobs=0, work=5)
+
+
+@case(1, weight=4, oracle=False)
+def test_a_shovelled_message_with_cc_arrives_once_if_its_other_queue_never_takes_it(bed):
+    wire(bed, "n1").declare("jobs", None, durable=False)
+    fill(bed, "n1", "jobs", 1, headers={"CC": ["copies"]})
+    declare(bed, "n1", "copies")
+    declare(bed, "n1", "full", {"x-max-length": 1, "x-overflow": "reject-publish"})
+    fill(bed, "n1", "full", 1)
+    shovel = {"src-uri": "amqp://", "src-queue": "jobs", "dest-uri": "amqp://", "dest-exchange": "",
+              "dest-exchange-key": "full"}
+    bed.ctl("n1", "set_parameter", "shovel", "copy", json.dumps(shovel))
+    await_lengths(bed, "n1", copies=1)
+    bed.ctl("n1", "delete_queue", "full")
+    until(lambda: column(bed, "n1", "messages")["jobs"] == 0, "the source is acknowledged")
+    eq(bed.drain("n1", "copies"), numbers(1))
 
 
 def federate(bed, *queues):

@@ -10,6 +10,14 @@
 #include "node/shovel/definition.h"
 
 namespace warren::broker {
+namespace {
+
+/// The configured starting point would not do, because `next` skips messages too.
+boost::json::object rewound(const boost::json::value& record) {
+  return {{"job", text_in(record, "job")}, {"offset", -1}, {"pass", boost::json::object{}}};
+}
+
+}  // namespace
 
 std::string shovel_place_name(const metadata::ParameterDef& shovel) {
   return fmt::format("{}{:016x}", kShovelPlacePrefix,
@@ -23,9 +31,19 @@ std::optional<boost::json::object> exported_shovel_place(const metadata::Catalog
   if (record == nullptr) return std::nullopt;
   const boost::json::value stored = parsed_json(record->value);
   if (member_in(stored, "offset") == nullptr) return std::nullopt;
-  boost::json::object place = stored.get_object();
+  const bool is_copy = catalogue.cluster().site.role == metadata::SiteRole::standby;
+  boost::json::object place = is_copy ? rewound(stored) : stored.get_object();
   place.erase("pass");
   return boost::json::object{{"name", record->name}, {"value", std::move(place)}};
+}
+
+std::vector<metadata::Command> rewind_shovel_places(const metadata::Catalogue& catalogue) {
+  std::vector<metadata::Command> commands;
+  for (const auto& [name, record] : catalogue.global_parameters())
+    if (name.starts_with(kShovelPlacePrefix))
+      commands.emplace_back(
+          metadata::PutParameter{{"", "", name, json_text(rewound(parsed_json(record.value)))}});
+  return commands;
 }
 
 }  // namespace warren::broker

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cluster/metadata/catalogue.h"
 
@@ -19,5 +20,9 @@ std::string shovel_place_name(const metadata::ParameterDef& shovel);
 /// The result is empty unless `parameter` is a shovel that has a place.
 std::optional<boost::json::object> exported_shovel_place(const metadata::Catalogue& catalogue,
                                                          const metadata::ParameterDef& parameter);
+
+/// The commands that send each shovel back to the first message of its stream. A standby copies the
+/// places and the queues independently, so a destination may lack messages before its place.
+std::vector<metadata::Command> rewind_shovel_places(const metadata::Catalogue& catalogue);
 
 }  // namespace warren::broker
