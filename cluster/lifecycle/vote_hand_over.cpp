@@ -245,7 +245,11 @@ void VoteHandOver::await_handed_over(Millis until, Millis last, std::function<vo
   std::size_t queues = 0;
   for (const auto& [config, groups] : app->replica().shared().memberships())
     queues += groups.groups;
-  const Millis pause = std::max(kHandOverLook, static_cast<Millis>(queues / kQueuesPerMs));
+  // Filling a copy can take minutes, and its count costs more than that of the votes.
+  constexpr Millis kSlowerWhileFilling = 10, kFillLookMax = 1'000;
+  const Millis look = std::max(kHandOverLook, static_cast<Millis>(queues / kQueuesPerMs));
+  const Millis pause =
+      unfilled == 0 ? look : std::max(look, std::min(look * kSlowerWhileFilling, kFillLookMax));
   if (rest / kTellAgain != (rest + pause) / kTellAgain) tell_members_(kTellAgain, [] {});
   env_.after(pause,
              [this, until, last, done = std::move(done)] { await_handed_over(until, last, done); });
