@@ -18,6 +18,14 @@ constexpr Bound<Millis> kFirstLetterPause{"pause of a letter", 1'000, 250};
 constexpr Bound<std::size_t> kSharedRouteBytes{"bytes of stored routes", 16 << 20, 64 << 10};
 constexpr std::size_t kShortRouteBytes = 64;
 
+std::size_t memory_of(const LettersByTarget& letters) {
+  constexpr std::size_t kTargetBytes = 112, kRangeBytes = 48;
+  std::size_t bytes = 0;
+  for (const auto& [target, positions] : letters.sets())
+    bytes += kTargetBytes + positions.range_count() * kRangeBytes;
+  return bytes;
+}
+
 Delivery delivery_of(const TransferTicket& ticket) {
   const Outgoing& original = ticket.original;
   return {.position = original.position,
@@ -228,7 +236,8 @@ void Outbox::dispose(Remains& remains) {
 std::size_t Outbox::memory_bytes() const {
   if (!pending_) return 0;
   return sizeof(Pending) + pending_->due_lines.memory_bytes() +
-         pending_->parcel_lines.memory_bytes() + pending_->paused_letters.memory_bytes();
+         pending_->parcel_lines.memory_bytes() + pending_->paused_letters.memory_bytes() +
+         memory_of(pending_->letter_routes.reached) + memory_of(pending_->letter_routes.awaited);
 }
 
 void Outbox::check_invariants() const {

@@ -354,7 +354,9 @@ TEST_F(CopyTest, TheNextLeaderKnowsWhichQueuesALetterWaitsFor) {
   const std::string properties = std::exchange(host_.last_properties, {});
   ASSERT_NE(properties.find("late"), std::string::npos);
 
+  const std::size_t without_route = outbox_of(*queue_)->memory_bytes();
   outbox_of(*queue_)->letter_routes().awaited.add(p, 42);
+  EXPECT_GT(outbox_of(*queue_)->memory_bytes(), without_route);
   queue_->on_dead_letter(p, false);
   queue_->pump();
   EXPECT_EQ(outbox_of(*queue_)->unsaved_routes(), (Range{p, p + 1})) << "an unbind has to wait";
