@@ -61,7 +61,7 @@ class RefusedCopies final : private Publisher {
   };
 
   void on_settled(PublishBatch& /*batch*/) override { channel_.want_flush(); }
-  /// The result is empty for the default exchange.
+  /// The result is empty if the properties are malformed.
   std::optional<std::vector<metadata::QueueUid>> current_route(const MessageView& message) const;
   bool has_another_route(const Kept& kept, metadata::QueueUid queue) const;
   void keep(const PublishBatch& batch, const MessageView& message,
