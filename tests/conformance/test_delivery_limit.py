@@ -85,9 +85,9 @@ def test_a_shovel_with_a_full_destination_uses_up_no_attempt(env):
     node, ch = begin(env, "4.2", q={**QUORUM, "x-delivery-limit": 0},
                      full={"x-max-length": 0, "x-overflow": "reject-publish"})
     fill(ch, "q", ["job"])
+    uri = f"amqp://guest:guest@127.0.0.1:{node.port}"  # Only another broker's refusal returns the message.
     node.ctl("set_parameter", "shovel", "s", json.dumps({
-        "src-uri": f"amqp://guest:guest@127.0.0.1:{node.port}", "src-queue": "q",
-        "dest-uri": "amqp://", "dest-queue": "full"}))
+        "src-uri": uri, "src-queue": "q", "dest-uri": uri, "dest-queue": "full"}))
     until(lambda: api(node, "queues/%2f/q").get("message_stats", {}).get("redeliver"), "a second attempt")
     node.ctl("clear_parameter", "shovel", "s")
     until_count(ch, "q", 1)
