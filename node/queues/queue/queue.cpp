@@ -84,7 +84,9 @@ Queue::Intake Queue::take(PublishBatch& batch, std::span<const RecordRef> record
   if (batch.origin.sequence != 0 && came_before(batch, records)) return Intake::answered;
   const bool is_too_old = batch.terms && batch.terms->transfer && ledger_.is_copy() &&
                           ledger_.repeats().received().may_have_forgotten(batch, host_);
-  const bool is_ending = is_closed() || (batch.terms && batch.terms->commit && dispatcher_.state().is_sealed());
+  // The deletion has counted a sealed queue, so a transfer must stay with its source.
+  const bool is_ending =
+      is_closed() || (batch.terms && (batch.terms->commit || batch.terms->transfer) && dispatcher_.state().is_sealed());
   if (is_too_old || is_ending || host_.refuses_client(*def_, batch, records) || dispatcher_.enqueuer().would_overtake(batch, records) ||
       (ledger_.log() != nullptr && !ledger_.log()->takes(batch, records))) [[unlikely]] {
     if (batch.origin.sequence != 0) ledger_.repeats().producers().refused(batch.origin);

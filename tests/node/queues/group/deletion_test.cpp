@@ -1,10 +1,13 @@
 // The deletion of a queue while copies of it, or its sources, do not answer.
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
 
+#include "node/message/copy_record.h"
+#include "node/queues/queue/publishing/publish_terms.h"
 #include "tests/node/queues/group/group_fixture.h"
 
 namespace warren::broker::test {
@@ -103,6 +106,36 @@ TEST_F(SealedDeletionTest, TheNextLeaderOfASealedQueueTakesNothingAndDeletesIt) 
   node(3).env->majority = true;
   pass_seconds(2);
   EXPECT_EQ(broker(2).catalogue().find_queue(uid_), nullptr);
+}
+
+TEST_F(SealedDeletionTest, AQueueTakesNoTransferAfterItsDeletionHasCountedIt) {
+  client_on(2).send(publish_frame(1, Pub{"", "target", "moved"}));
+  run();
+  const auto source = broker(2).endpoint("/", "target");
+  BlockRef message;
+  source->get(1'000, true,
+              [&](const GetResult& got) { message = copy_record(got.delivery->message, {}); });
+  run();
+  const auto is_taken = [&](std::uint64_t number) {
+    const PublishBatchRef batch(new PublishBatch(nullptr));
+    batch->block = message;
+    batch->count = 1;
+    batch->terms = std::make_shared<PublishTerms>(
+        PublishTerms{Transfer{source->def().uid, 1, 1, {}, {number}}});
+    const RecordRef record{0, 0};
+    const LogIndex before = queue_.last();
+    broker(1).queues().served(uid_)->publish(*batch, {&record, 1});
+    return queue_.last() != before;
+  };
+  EXPECT_TRUE(is_taken(1));
+  run();
+  broker(1).queue_deleter().end_if(uid_, {}, [this](const QueueDeletion& end) { deletion_ = end; });
+  settle();
+  ASSERT_TRUE(is_listed("q"));
+  EXPECT_FALSE(is_taken(2));
+  run();
+  ASSERT_TRUE(deletion_ && deletion_->result);
+  EXPECT_EQ(deletion_->messages, 1U);
 }
 
 TEST_F(SealedDeletionTest, AQueueIsNotKnownToBeEmptyWhileASourceHasNoLeader) {
