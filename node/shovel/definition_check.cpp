@@ -168,6 +168,27 @@ void check_hosts(const json::object& all, std::vector<std::string>& faults) {
   }
 }
 
+/// The broker and the virtual host that an end tries first.
+std::string first_place_of(const json::object& all, std::string_view end) {
+  const json::value& uris = all.at(fmt::format("{}-uri", end));
+  if (uris.is_array() && uris.get_array().empty()) return std::string(end);
+  const auto uri = parse_uri((uris.is_array() ? uris.get_array().front() : uris).get_string());
+  if (!uri) return std::string(end);
+  if (uri->is_here() || value_in(all, fmt::format("{}-protocol", end)) == "local")
+    return "/" + uri->vhost;
+  return fmt::format("{}:{}/{}", uri->host, uri->port, uri->vhost);
+}
+
+/// A shovel from a queue to itself would move the same messages for ever.
+void check_ends_differ(const json::object& all, std::vector<std::string>& faults) {
+  const bool uses_default_exchange = value_in(all, "dest-exchange") == "";
+  const std::string from = text_in(all, "src-queue", text_view_in(all, "src-address"));
+  const std::string to = text_in(all, uses_default_exchange ? "dest-exchange-key" : "dest-queue",
+                                 text_view_in(all, "dest-address"));
+  if (!from.empty() && from == to && first_place_of(all, "src") == first_place_of(all, "dest"))
+    faults.push_back(fmt::format("Source and destination are the same queue, '{}'", from));
+}
+
 }  // namespace
 
 std::vector<std::string> faults_of(std::string_view name, const json::value& value) {
@@ -182,6 +203,7 @@ std::vector<std::string> faults_of(std::string_view name, const json::value& val
       check_terms(key, kProperties, given->get_object(), faults);
   if (faults.empty()) check_routing_keys(*all, faults);
   if (faults.empty()) check_hosts(*all, faults);
+  if (faults.empty()) check_ends_differ(*all, faults);
   return faults;
 }
 

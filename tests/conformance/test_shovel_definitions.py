@@ -1,6 +1,6 @@
 """Unusual definitions of shovels that RabbitMQ 4.2.5 runs."""
 
-from harness import case, eq, has
+from harness import case, eq, has, until
 from test_shovels import Shovels
 from test_shovels_amqp10 import ends
 
@@ -46,6 +46,20 @@ def test_an_end_with_a_queue_ignores_a_routing_key_that_is_too_long(env):
     shovels.start("s", src_queue="a", src_exchange_key="k" * 300, dest_queue="b", dest_exchange_key="k" * 300,
                   dest_add_forward_headers=True)
     shovels.arrived("b", 3)
+
+
+@case(**OURS)
+def test_a_shovel_from_a_queue_to_itself_is_refused_and_an_imported_one_does_not_run(env):
+    shovels = Shovels(env)
+    source = {"src-uri": shovels.here, "dest-uri": shovels.here, "src-queue": "a"}
+    for end in ({"dest-queue": "a"}, {"dest-exchange": "", "dest-exchange-key": "a"},
+                {"dest-queue": "a", "dest-protocol": "local", "dest-uri": [f"amqp://host/{shovels.vhost}"]}):
+        status, answer = env.http("PUT", f"{shovels.path}/s", {"value": {**source, **end}})
+        eq((status, "the same queue" in answer["reason"]), (400, True), str(answer))
+    stored = {"component": "shovel", "vhost": shovels.vhost, "name": "s",
+              "value": {**source, "dest-queue": "a"}}
+    eq(env.http("POST", "/api/definitions", {"parameters": [stored]})[0] // 100, 2)
+    until(lambda: "the same queue" in str(env.http("GET", f"/api/shovels/{shovels.vhost}")[1]), "its reason")
 
 
 @case(**OURS)
