@@ -34,7 +34,7 @@ constexpr std::string_view kAuditedArguments[] = {
     "relative", "absolute", "mem_relative", "resource", "active", "level", "category", "enabled",
     "backup_id", "backup_file", "message_count", "file_bytes", "complete", "reason", "filter",
     "addresses", "discard_data", "rotate", "revoke", "link_id", "client_id", "rate", "cancel",
-    "message_ids", "base64", "all"};
+    "message_ids", "base64", "place", "all"};
 // clang-format on
 constexpr std::string_view kAuditedResults[] = {"purged",   "messages", "moved",     "closed",
                                                 "cleared",  "sent",     "kept",      "cancelled",

@@ -80,6 +80,23 @@ def test_the_id_of_a_delayed_message_may_have_any_bytes(env):
 
 
 @case(**OURS)
+def test_a_place_selects_one_delayed_message_and_never_its_neighbour(env):
+    at = Delays(env)
+    at.put("twin", "twin", "twin")
+    first, second, third = (row["place"] for row in at.http()["messages"])
+    for cancelled in (1, 0):
+        report = at.http("/cancel", {"place": second})
+        eq((report["cancelled"], report["too_late"]), (cancelled, 1 - cancelled))
+    for body in ({"place": ""}, {"place": 1}, {"place": "x"}, {"place": first, "all": True},
+                 {"place": first, "message_ids": ["twin"]}):
+        at.http("/cancel", body, 400)
+    eq([row["place"] for row in at.http()["messages"]], [first, third])
+    eq(at.http("/release", {"place": third})["released"], 1)
+    until_count(at.ch, "work", 1)
+    eq(bodies(drain(at.ch, "work")), ["0"])
+
+
+@case(**OURS)
 def test_a_delayed_message_of_amqp_1_0_is_cancelled_by_its_id(env):
     ch, name, client = env.ch(), env.name(), connect(env).start()
     ch.exchange(name, "fanout", arguments={"x-delayed-exchange": True})

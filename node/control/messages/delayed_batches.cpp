@@ -25,6 +25,7 @@ json::object delayed_message_row(broker::DelayPlace place, const broker::Message
   constexpr std::array kStages{"routing", "released", "waiting"};
   const std::string id = broker::message_id_of(message);
   json::object row{{"message_id", id},
+                   {"place", delay_place_text(place)},
                    {"due_at", place.due_ms()},
                    {"published_at", static_cast<std::int64_t>(message.timestamp_ms())},
                    {"state", kStages.at(static_cast<std::size_t>(place.stage()))},
@@ -121,11 +122,14 @@ void delayed_batch(AdminCall& call) {
   if (queue->settings().passive)
     return call.sink->fail(Errc::conflict,
                            "it is inert or on a standby, and has no schedule until it is active");
-  const auto from = parse_delay_place(call.text("from"));
+  const std::string place = call.text("from");
+  const bool is_only_first = place.starts_with(kOnlyPlaceMark);
+  const auto from = parse_delay_place(std::string_view(place).substr(is_only_first ? 1 : 0));
   const std::int64_t action = call.number("action", -1);
   if (!from || action < 0 || action > static_cast<std::int64_t>(DelayedAction::release))
     return call.sink->fail(Errc::invalid_argument, "the batch has no valid place or action");
   DelayedSearch::Request request{.action = static_cast<DelayedAction>(action), .from = *from};
+  request.is_only_first = is_only_first;
   request.until = static_cast<broker::Position>(call.number("until", INT64_MAX));
   const std::int64_t most = request.action == DelayedAction::list ? kRows : kChanges;
   request.limit =

@@ -17,4 +17,8 @@ std::optional<broker::DelayPlace> parse_delay_place(std::string_view text);
 /// Answers when the changes of the batch are durable.
 void delayed_batch(AdminCall& call);
 
+/// In front of the `from` of a batch, this selects only the message at that place. A leader that
+/// does not know the mark refuses the batch, whereas it would ignore an argument and take them all.
+inline constexpr char kOnlyPlaceMark = '=';
+
 }  // namespace warren::server

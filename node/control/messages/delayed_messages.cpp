@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <set>
 
 #include "base/encoding.h"
@@ -67,6 +69,7 @@ class DelayedRequest : public std::enable_shared_from_this<DelayedRequest> {
   /// The longest times without progress.
   static constexpr Millis kListingStallMs = 5'000, kChangeStallMs = 30'000;
 
+  bool has_place() const { return call_.args.contains("place"); }
   bool lists() const { return action_ == DelayedAction::list; }
   /// A change begins with an empty listing, which finds the end of the queue. A batch that reaches
   /// the leader late can then not touch a message that was published after the answer.
@@ -76,7 +79,7 @@ class DelayedRequest : public std::enable_shared_from_this<DelayedRequest> {
   json::object batch_arguments() const {
     json::object args{{"uid", static_cast<std::int64_t>(uid_)},
                       {"action", static_cast<int>(probes() ? DelayedAction::list : action_)},
-                      {"from", from_}};
+                      {"from", has_place() ? kOnlyPlaceMark + from_ : from_}};
     if (!probes()) args["ids"] = json::array(ids_.begin(), ids_.end());
     if (until_ != 0)
       args["until"] = until_;
@@ -148,7 +151,7 @@ class DelayedRequest : public std::enable_shared_from_this<DelayedRequest> {
     json::object report = figures();
     report["finished"] = true;
     // A message that fell due during the request has left without being seen by a batch.
-    if (ids_.empty() && !is_uncertain_) report["too_late"] = total_ - handled_;
+    if (ids_.empty() && !is_uncertain_) report["too_late"] = (has_place() ? 1 : total_) - handled_;
     json::array& ids = report["not_found"].emplace_array();
     for (const std::string& id : not_found_)
       ids.emplace_back(call_.flag("base64") ? to_base64(id) : id);
@@ -170,13 +173,13 @@ class DelayedRequest : public std::enable_shared_from_this<DelayedRequest> {
   const std::set<std::string> ids_;
   std::set<std::string> not_found_{ids_};
   const std::int64_t limit_{call_.number("limit", kDelayedRowsUsual)};
-  std::string from_{call_.text("from")};
+  std::string from_{call_.text(has_place() ? "place" : "from")};
   std::int64_t until_{0}, total_{0}, handled_{0}, too_late_{0};
   bool is_uncertain_{false}, has_reported_{false};
   Millis progressed_at_{now()}, next_report_at_{now() + kProgressMs};
 };
 
-/// An empty set stands for all messages.
+/// An empty set stands for any id.
 Result<std::set<std::string>> chosen_message_ids(const AdminCall& call, DelayedAction action) {
   constexpr std::size_t kIdsMax = 256, kIdBytesMax = 255;
   std::set<std::string> ids;
@@ -192,8 +195,10 @@ Result<std::set<std::string>> chosen_message_ids(const AdminCall& call, DelayedA
       ids.insert(*id);
     }
   }
-  if (action != DelayedAction::list && call.flag("all") != ids.empty())
-    return make_error(Errc::invalid_argument, "name the messages: either message_ids or all");
+  const std::array choices{!ids.empty(), call.args.contains("place"), call.flag("all")};
+  if (action != DelayedAction::list && std::ranges::count(choices, true) != 1)
+    return make_error(Errc::invalid_argument,
+                      "name the messages: either message_ids or all, or one by its place");
   return ids;
 }
 
@@ -210,6 +215,9 @@ Result<metadata::QueueUid> check_delayed_request(const AdminCall& call, DelayedA
     return make_error(Errc::invalid_argument, "limit must be a number from 1 to 1000");
   if (!parse_delay_place(call.text("from")))
     return make_error(Errc::invalid_argument, "from must be the value that the previous page gave");
+  if (const std::string place = call.text("place");
+      call.args.contains("place") && (place.empty() || !parse_delay_place(place)))
+    return make_error(Errc::invalid_argument, "place must be that of a listed message");
   if (action != DelayedAction::list)
     if (const auto primary = broker::check_primary(catalogue); !primary) return primary.error();
   return queue->uid;

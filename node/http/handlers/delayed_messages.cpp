@@ -96,12 +96,13 @@ void plan_delayed_change(const CallRef& call, const PlanDone& done) {
   constexpr int kCountedMax = 1'000;
   json::object body;
   if (!may_read_delayed(call) || !call->read_body(body)) return;
-  const bool is_all = !body.contains("message_ids");
+  const bool is_all = !body.contains("message_ids") && !body.contains("place");
   json::object args{{"vhost", call->at("vhost")},
                     {"name", call->at("name")},
                     {"base64", flag_in(body, "base64")},
                     {"limit", is_all ? 1 : kCountedMax}};
-  if (!is_all) args["message_ids"] = body["message_ids"];
+  for (const char* choice : {"message_ids", "place"})
+    if (body.contains(choice)) args[choice] = body[choice];
   Plan plan;
   if (const auto* delay =
           call->broker().catalogue().find_delay(call->at("vhost"), call->at("name")))

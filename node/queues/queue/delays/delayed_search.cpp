@@ -12,6 +12,9 @@ DelayedSearch::DelayedSearch(Request request)
   id_hashes_.reserve(request_.ids.size());
   for (const std::string& id : request_.ids) id_hashes_.push_back(hash_of_message_id(id));
   std::ranges::sort(id_hashes_);
+  if (!request_.is_only_first) return;
+  candidates_.push_back({.place = request_.from});
+  unscanned_.reset();
 }
 
 DelayedSearch::Step DelayedSearch::step(Queue& queue) {

@@ -26,6 +26,7 @@ class DelayedSearch {
     DelayedAction action{DelayedAction::list};
     std::set<std::string> ids{};  ///< empty selects all messages
     DelayPlace from{};
+    bool is_only_first{false};     ///< selects the message at `from`, and no later one
     Position until{~Position{0}};  ///< messages from this position on are passed over
     std::uint64_t limit{~std::uint64_t{0}};
     std::function<void(DelayPlace, const MessageView&)> show{};  ///< required for a listing
