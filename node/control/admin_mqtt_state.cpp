@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/encoding.h"
+#include "base/plumbing/caseless.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/protocols/mqtt/state/entries.h"
@@ -119,7 +120,7 @@ void list_mqtt_sessions(AdminCall& call) {
     for (std::size_t n = 0; n < kMqttEntriesPerStep; ++n, ++at) {
       if (left <= 0 || at == entries->end() || at->first.front() != state::kSession) return false;
       from = at->first + '\0';
-      if ((offline && at->second.holder != 0) || at->first.find(part, 1) == std::string::npos)
+      if ((offline && at->second.holder != 0) || !contains_caseless(at->first.substr(1), part))
         continue;
       now.sink->row(mqtt_session_row(now, at->second));
       --left;

@@ -8,6 +8,7 @@
 #include "base/plumbing/json_reader.h"
 #include "cluster/metadata/walk.h"
 #include "node/control/cluster_listing.h"
+#include "node/control/timeline/event_listing.h"
 #include "node/control/views/unserved_queues.h"
 #include "node/stats/counter_sums.h"
 #include "node/stats/name_filter.h"
@@ -192,7 +193,9 @@ class NodeMerger final : public RowMerger {
   using RowMerger::RowMerger;
 
   bool stand_in(const metadata::MemberDef& member, const Error&) override {
-    call_.sink->row(absent_node_row(member));
+    json::object row = absent_node_row(member);
+    if (const auto at = orderly_stop_of(call_.node, member.name)) row["stopped_at"] = *at;
+    call_.sink->row(row);
     return false;
   }
 };

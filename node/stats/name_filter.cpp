@@ -1,8 +1,8 @@
 #include "node/stats/name_filter.h"
 
-#include <algorithm>
-#include <cctype>
 #include <utility>
+
+#include "base/plumbing/caseless.h"
 
 namespace warren::server {
 
@@ -13,11 +13,7 @@ NameFilter::NameFilter(std::string text, bool pattern)
 bool NameFilter::wants(std::string_view name) const {
   if (text_.empty()) return true;
   if (patterns_) return patterns_->matches(text_, name);
-  const auto same = [](char a, char b) {
-    return std::tolower(static_cast<unsigned char>(a)) ==
-           std::tolower(static_cast<unsigned char>(b));
-  };
-  return std::search(name.begin(), name.end(), text_.begin(), text_.end(), same) != name.end();
+  return contains_caseless(name, text_);
 }
 
 }  // namespace warren::server

@@ -5,7 +5,11 @@
 #include <cstring>
 #include <utility>
 
+#include "base/json_text.h"
+#include "base/plumbing/caseless.h"
 #include "base/plumbing/gzip.h"
+#include "base/plumbing/json_reader.h"
+#include "node/control/message_row.h"
 #include "node/message/conversion.h"
 #include "node/message/properties.h"
 
@@ -15,9 +19,25 @@ namespace {
 
 constexpr std::size_t kSearchPieceBytes = 32 << 10;
 
-void lower_ascii(char* at, const char* end) {
-  for (; at != end; ++at)
-    if (*at >= 'A' && *at <= 'Z') *at = static_cast<char>(*at - 'A' + 'a');
+/// Appends the values that a listing shows as text, although they are not stored as text.
+void append_shown_numbers(std::string& out, const boost::json::value& value) {
+  if (const auto* table = value.if_object()) {
+    for (const auto& entry : *table) append_shown_numbers(out, entry.value());
+  } else if (const auto* items = value.if_array()) {
+    for (const auto& item : *items) append_shown_numbers(out, item);
+  } else if (value.is_number() || value.is_bool()) {
+    append_json(out, value);
+    out += '\0';
+  }
+}
+
+/// The delivery mode and the priority are omitted, because their digits would match most messages.
+std::string numbers_in_properties(std::string_view properties) {
+  const boost::json::object shown = properties_json(properties);
+  std::string numbers;
+  for (const char* name : {"headers", "timestamp"})
+    append_shown_numbers(numbers, value_in(shown, name));
+  return numbers;
 }
 
 bool has_gzip_signature(std::string_view body) { return body.starts_with("\x1f\x8b\x08"); }
@@ -53,8 +73,7 @@ bool names_compression(std::string_view properties) {
   if (decoded->headers && decoded->headers->find("x-stream-batch-compression") != nullptr)
     return true;
   if (!decoded->content_encoding) return false;
-  std::string name(*decoded->content_encoding);
-  lower_ascii(name.data(), name.data() + name.size());
+  const std::string name = fold_case(*decoded->content_encoding);
   for (const char* part :
        {"zip", "deflate", "zlib", "compress", "zstd", "lz", "snappy", "brotli", "xz", "bz"})
     if (name.find(part) != std::string::npos) return true;
@@ -94,18 +113,16 @@ class TextSearch::Unpacker {
 };
 
 TextSearch::TextSearch(const broker::MessageView& message, std::string_view text)
-    : message_(message), text_(text) {
-  lower_ascii(text_.data(), text_.data() + text_.size());
-}
+    : message_(message), text_(fold_case(text)) {}
 
 TextSearch::~TextSearch() = default;
 
 bool TextSearch::is_in_next_piece(std::string_view piece) {
-  const std::size_t kept = window_.size();
-  window_ += piece;
-  lower_ascii(window_.data() + kept, window_.data() + window_.size());
+  // A piece may end within a character, which is folded when the next piece completes it.
+  constexpr std::size_t kCutCharacterBytesMax = 3;
+  window_ = fold_case(window_.append(piece));
   if (::memmem(window_.data(), window_.size(), text_.data(), text_.size()) != nullptr) return true;
-  window_.erase(0, window_.size() - std::min(window_.size(), text_.size() - 1));
+  window_.erase(0, window_.size() - std::min(window_.size(), text_.size() + kCutCharacterBytesMax));
   return false;
 }
 
@@ -119,7 +136,9 @@ TextSearch::Outcome TextSearch::step() {
   }
   if (!std::exchange(has_begun_, true)) {
     properties_ = broker::basic_properties(message_);
-    for (const std::string_view part : {message_.routing_key(), std::string_view(properties_)}) {
+    const std::string numbers = numbers_in_properties(properties_);
+    for (const std::string_view part :
+         {message_.routing_key(), std::string_view(properties_), std::string_view(numbers)}) {
       if (is_in_next_piece(part)) return Outcome::found;
       window_.clear();
     }

@@ -12,7 +12,7 @@
 namespace warren::server {
 
 /// The search covers the routing key, the properties and the whole body, and ignores the case of
-/// ASCII letters. A body in the format gzip or zlib is searched unpacked too.
+/// letters. A body in the format gzip or zlib is searched unpacked too.
 class TextSearch {
  public:
   enum class Outcome : std::uint8_t {
@@ -42,7 +42,7 @@ class TextSearch {
   Outcome outcome_without_unpacking() const;
 
   const broker::MessageView message_;
-  std::string text_;    ///< in lower case
+  std::string text_;    ///< with its case folded
   std::string window_;  ///< the end of the previous piece
   std::string properties_;
   std::size_t searched_{0};  ///< bytes of the body

@@ -1,10 +1,12 @@
 #include "node/control/timeline/event_filter.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/json/serialize.hpp>
 #include <limits>
 #include <string_view>
 
+#include "base/plumbing/caseless.h"
 #include "base/plumbing/json_reader.h"
 #include "node/control/views/marked_fields.h"
 
@@ -26,16 +28,18 @@ bool concerns_all_users(std::string_view action) {
 
 bool event_names_node(const json::object& row, const std::string& node) {
   const json::object& details = row.at("details").as_object();
-  return text_in(row, "node") == node || text_in(details, "node") == node ||
-         text_in(details, "from") == node || text_in(details, "to") == node;
+  return contains_caseless(text_in(row, "node"), node) ||
+         std::ranges::any_of(std::array{"node", "from", "to"}, [&](const char* key) {
+           return contains_caseless(text_in(details, key), node);
+         });
 }
 
 bool event_names_queue(const json::object& row, const std::string& queue) {
   const json::object& details = row.at("details").as_object();
   if (text_in(row, "vhost").empty()) return false;
   for (const char* key : {"queue", "target", "destination"})
-    if (text_in(details, key) == queue) return true;
-  return text_in(row, "name") == queue &&
+    if (contains_caseless(text_in(details, key), queue)) return true;
+  return contains_caseless(text_in(row, "name"), queue) &&
          !ends_with_any(text_in(row, "action"),
                         {"_exchange", "_policy", "_parameter", "_delayed_messages", "_shovel"});
 }
@@ -77,7 +81,10 @@ bool EventFilter::is_visible(const json::object& row) {
 
 /// A restricted user must not learn a marked value by searching for it.
 bool EventFilter::has_text(const json::object& row, std::string_view line) const {
-  if (!objects_only_ && line.find(text_) != std::string_view::npos) return true;
+  if (!objects_only_ && contains_caseless(line, text_)) return true;
+  std::string kind_in_words = text_in(row, "kind");
+  std::ranges::replace(kind_in_words, '_', ' ');
+  if (contains_caseless(kind_in_words, text_)) return true;
   const auto has = [this](const json::key_value_pair& field) {
     if (objects_only_ && is_marked_in_events(field.key())) return false;
     const json::value& value = field.value();
@@ -85,7 +92,7 @@ bool EventFilter::has_text(const json::object& row, std::string_view line) const
         std::string(field.key()) + "=" +
         (value.is_string() ? std::string(value.get_string()) : serialize(value));
     const std::size_t from = text_.find('=') == std::string::npos ? field.key().size() + 1 : 0;
-    return pair.find(text_, from) != std::string::npos;
+    return contains_caseless(std::string_view(pair).substr(from), text_);
   };
   for (const json::key_value_pair& field : row) {
     const std::string_view key = field.key();

@@ -52,12 +52,12 @@ class EventWalk {
     const bool is_wanted = is_in_view(event) && event.wall_ms <= filter_.until_ms();
     if (!is_wanted && event.first_word() != "delete_vhost") return true;
     json::object row = timeline_row(event);
+    if (view_ == EventView::all) row["text"] = timeline_sentence(row);
     if (!filter_.accepts(row, event.shown_line()) || !is_wanted) return true;
     if (call.flag("objects_only") && is_of_deleted_vhost(call, event, row)) return true;
     --left_;
     if (view_ == EventView::failovers) return call.sink->row(as_failover_row(row));
     if (view_ == EventView::audit) return call.sink->row(as_audit_row(std::move(row)));
-    row["text"] = timeline_sentence(row);
     return call.sink->row(row);
   }
 
@@ -99,6 +99,17 @@ void exchange_timeline(AdminCall& call) {
 }
 
 }  // namespace
+
+std::optional<Millis> orderly_stop_of(const Node& node, const std::string& member) {
+  const auto newest = [&](const char* kind) {
+    const timeline::Event* event =
+        node.timeline->events().newest_with(AuditLine(kind).add("node", member).subject());
+    return event == nullptr ? Millis{0} : event->wall_ms;
+  };
+  const Millis stopped_at = newest("node_stopping");
+  if (stopped_at <= std::max(newest("node_started"), newest("node_returned"))) return std::nullopt;
+  return stopped_at;
+}
 
 void add_timeline_methods(AdminTable& table) {
   table["list_events"] = reading(Needs::nothing, list_event_view<EventView::all>);

@@ -1,8 +1,7 @@
 // One search over everything that has a name: the best matches of all kinds that the user may see.
 
-#include <cctype>
-
 #include "base/json_text.h"
+#include "base/plumbing/caseless.h"
 #include "base/plumbing/json_reader.h"
 #include "cluster/metadata/walk.h"
 #include "node/http/handlers/handlers.h"
@@ -18,19 +17,25 @@ constexpr std::size_t kFound = 50;         // in an answer
 constexpr std::size_t kWordMax = 255;      // no name is longer
 constexpr std::size_t kLookedAtOnce = 64;  // names visited between two reads of the clock
 
-char lower(char c) { return static_cast<char>(std::tolower(static_cast<unsigned char>(c))); }
+/// A client's properties are a list of names, types and values.
+std::string_view client_id_in(const json::object& connection) {
+  for (const json::value& property : array_in(connection, "client_properties"))
+    if (const auto* parts = property.if_array(); parts != nullptr && parts->size() == 3 &&
+                                                 parts->front() == "client_id" &&
+                                                 parts->back().is_string())
+      return parts->back().get_string();
+  return {};
+}
 
 /// Owner: the call that it answers.
 class Search : public std::enable_shared_from_this<Search> {
  public:
-  Search(CallRef call, std::string word)
+  Search(CallRef call, std::string_view word)
       : call_(std::move(call)),
-        word_(std::move(word)),
+        word_(fold_case(word)),
         queues_(call_->vhosts()),
         exchanges_(call_->vhosts()),
-        policies_(call_->vhosts()) {
-    for (char& c : word_) c = lower(c);
-  }
+        policies_(call_->vhosts()) {}
 
   void begin() {
     call_->work("http search", [self = shared_from_this()] {
@@ -44,11 +49,11 @@ class Search : public std::enable_shared_from_this<Search> {
   /// Grades a match, where lower is better: the whole name, then a prefix, then a substring.
   /// Returns nothing if there is no match.
   std::optional<double> grade(std::string_view name) const {
-    const auto same = [](char a, char b) { return lower(a) == b; };
-    const auto at = std::search(name.begin(), name.end(), word_.begin(), word_.end(), same);
-    if (at == name.end()) return std::nullopt;
-    if (at != name.begin()) return 2;
-    return name.size() == word_.size() ? 0 : 1;
+    const std::string folded = fold_case(name);
+    const std::size_t at = folded.find(word_);
+    if (at == std::string::npos) return std::nullopt;
+    if (at != 0) return 2;
+    return folded.size() == word_.size() ? 0 : 1;
   }
 
   void look(std::string_view kind, std::string_view vhost, std::string_view name) {
@@ -96,7 +101,8 @@ class Search : public std::enable_shared_from_this<Search> {
     }
   }
 
-  /// Connections also match by their client-provided name, their address and their user.
+  /// Connections also match by their client-provided name, their MQTT client id, their address and
+  /// their user.
   void ask_for_connections() {
     call_->each(
         {"list_connections", {}},
@@ -107,9 +113,9 @@ class Search : public std::enable_shared_from_this<Search> {
   void look_at_connection(const json::object& row) {
     if (!connection_shown(call_, row)) return;
     std::optional<double> best;
-    for (const char* column : {"user_provided_name", "name", "user"})
-      if (const auto found = grade(text_view_in(row, column)); found && (!best || *found < *best))
-        best = found;
+    for (const std::string_view name : {text_view_in(row, "user_provided_name"), client_id_in(row),
+                                        text_view_in(row, "name"), text_view_in(row, "user")})
+      if (const auto found = grade(name); found && (!best || *found < *best)) best = found;
     if (!best || !best_.takes(server::SortKey::of(*best))) return;
     json::object found{{"kind", "connection"}};
     for (const char* column : {"name", "vhost", "user", "user_provided_name"})
@@ -125,7 +131,7 @@ class Search : public std::enable_shared_from_this<Search> {
   }
 
   const CallRef call_;
-  std::string word_;  ///< in lower case
+  const std::string word_;  ///< with its case folded
   server::Ranking<json::object> best_{kFound + 1, false};
   metadata::VhostWalk<> queues_, exchanges_, policies_;
   metadata::Walk<std::string> vhosts_, users_;
@@ -135,10 +141,10 @@ class Search : public std::enable_shared_from_this<Search> {
 }  // namespace
 
 void search(const CallRef& call) {
-  std::string word = call->request.parameter("q");
+  const std::string word = call->request.parameter("q");
   if (word.empty() || word.size() > kWordMax)
     return call->fail(400, "bad_request", "q is what to look for, 1 to 255 bytes");
-  std::make_shared<Search>(call, std::move(word))->begin();
+  std::make_shared<Search>(call, word)->begin();
 }
 
 }  // namespace warren::http
