@@ -36,7 +36,7 @@ export async function delayedMessages(url, pictures) {
     await button("Cancel 1 delayed message").waitFor();
     await picture("dialog");
     await ask("POST", `${exchange}/delayed/cancel`, { message_ids: [ids[1]] });
-    await agree("Cancel 1 delayed message", undefined, "Too late: no waiting message has this id.");
+    await agree("Cancel 1 delayed message", undefined, "Too late for 1, due, released or cancelled already.");
 
     await button("Later").click();
     await row("order-20").getByRole("button", { name: "Release…" }).click();

@@ -1,6 +1,6 @@
 /** The connectivity between nodes as each of them reports it, and the commands that repair it. */
 
-import { count } from "./format";
+import { count, time } from "./format";
 import type { ClusterLink, Node } from "./model";
 import { shell } from "./shell";
 import type { Tolerance } from "./verdict";
@@ -27,7 +27,8 @@ export function byZone(nodes: Node[]): Node[] {
 
 /** What the map says about a node below its name. */
 export function role(node: Node): string {
-  if (!node.running) return node.type === "witness" ? "witness: no answer" : "no answer";
+  const absence = node.stopped_at ? "stopped" : "no answer";
+  if (!node.running) return node.type === "witness" ? `witness: ${absence}` : absence;
   if (node.type === "witness") return "witness: only votes";
   if (node.type === "ram") return "RAM: keeps nothing";
   if (node.queues_led === undefined) return "disc";
@@ -55,7 +56,11 @@ export function troubles(nodes: Node[], hasMajority = true): Trouble[] {
     const others = nodes.filter((one) => one !== node && one.running);
     const without = others.filter((one) => !reach(one, node).up);
     const unreached = `Nobody reaches ${node.name}: the node, its host or its cable is down.`;
-    if (!node.running && without.length === others.length && !hasMajority)
+    if (node.stopped_at)
+      found.push({
+        text: `${node.name} was stopped in order at ${time(node.stopped_at)}, and has not been started again.`,
+      });
+    else if (!node.running && without.length === others.length && !hasMajority)
       found.push({ text: `${unreached} Bring it back.` });
     else if (!node.running && without.length === others.length)
       found.push({

@@ -7,8 +7,11 @@ import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, fetchApi, get, isLoginRefusal } from "./api";
 import { takeEvents, viewOf } from "./events";
-import { session } from "./session";
-import { tokenLogin } from "./token";
+import { pendingActions, session } from "./session";
+import { endLogin, tokenLogin } from "./token";
+
+const SESSION_ENDED =
+  "The session has ended, because it has expired or because your user has been changed or deleted. Log in again.";
 
 /** The time since which the node has not answered; 0 while it answers. */
 export const silentSince = signal(0);
@@ -148,7 +151,7 @@ async function follow<T>(
       if (stop.aborted || !(error instanceof ApiError)) return;
       if (isLoginRefusal(error)) {
         if (tokenLogin()) continue; // A stream has outlived its token. The next one uses the renewed token.
-        session.value = null;
+        if (session.value && pendingActions.value === 0) endLogin(SESSION_ENDED);
       }
       if (error.status === 0 && silentSince.value === 0) silentSince.value = Date.now();
       wait = Math.min(wait * 2, Math.max(SLOWEST_MS, everyMs));

@@ -66,7 +66,8 @@ export async function resume(): Promise<void> {
 /** Tabs share the cookie. A tab must not go on under one user's name when its requests are those of another. */
 export function watchOtherTabs(): void {
   addEventListener("storage", (event) => {
-    if (event.key === KEPT && session.value && !tokenLogin()) endLogin("");
+    if (event.key === KEPT && session.value && !tokenLogin())
+      endLogin("The session has ended, because of a logout or a login in another tab.");
   });
 }
 

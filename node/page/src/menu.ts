@@ -22,7 +22,7 @@ const entries: Entry[] = [
   { title: "MQTT", to: ["mqtt"], key: "t", tag: "management", vhost: true },
   { title: "Nodes", to: ["nodes"], key: "n", tag: "monitoring" },
   { title: "Timeline", to: ["timeline"], key: "i", tag: "management", vhost: true },
-  { title: "Failovers", to: ["failovers"], key: "f", tag: "management" },
+  { title: "Failovers", to: ["failovers"], key: "f", tag: "management", vhost: true },
   { title: "Audit", to: ["audit"], key: "a", tag: "management", vhost: true },
   { title: "Users", to: ["users"], key: "u", tag: "administrator" },
   { title: "Virtual Hosts", to: ["vhosts"], key: "v", tag: "administrator" },

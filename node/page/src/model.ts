@@ -50,6 +50,8 @@ export interface Node {
   type: string;
   zone?: string;
   running: boolean;
+  /** The time of its orderly stop, if it has not been back since. */
+  stopped_at?: number;
   being_drained?: boolean;
   standing?: string;
   mem_used?: number;

@@ -2,6 +2,7 @@
 
 import { ApiError, fetchApi, type Json, requestText } from "./api";
 import type { Counts } from "./counts";
+import { pendingActions } from "./session";
 
 export interface Plan<Preview = unknown> {
   id: string;
@@ -35,7 +36,14 @@ export async function planOf<Preview>(step: Step, signal?: AbortSignal): Promise
   return requestText(step.method, withQuery(step, "dry_run=plan"), textOf(step), signal);
 }
 
-export const sendStep = (step: Step, planId: string, signal?: AbortSignal) =>
-  fetchApi(step.method, step.isPlain ? step.path : withQuery(step, `plan=${planId}`), textOf(step), signal);
+export async function sendStep(step: Step, planId: string, signal?: AbortSignal): Promise<Response> {
+  const path = step.isPlain ? step.path : withQuery(step, `plan=${planId}`);
+  pendingActions.value++;
+  try {
+    return await fetchApi(step.method, path, textOf(step), signal);
+  } finally {
+    pendingActions.value--;
+  }
+}
 
 export const isOutdated = (error: unknown) => error instanceof ApiError && error.code === "plan_outdated";

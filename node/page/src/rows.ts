@@ -1,5 +1,9 @@
 /** Which rows a table shows, and in which order. */
 
+/** The test of every filter in the page. Capitals are compared, because some have two small forms. */
+export const containsCaseless = (text: string, part: string) =>
+  text.toUpperCase().includes(part.toUpperCase());
+
 /** Sorted by the column; rows without a value come last in both directions. */
 export function sorted<T>(
   rows: T[],

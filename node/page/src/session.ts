@@ -24,6 +24,9 @@ effect(() => {
   else sessionStorage.removeItem(KEY);
 });
 
+/** The number of the user's actions that await their answer. One of them may itself end the session. */
+export const pendingActions = signal(0);
+
 const RANK: Record<string, number> = { management: 1, policymaker: 2, monitoring: 2, administrator: 3 };
 
 /** Whether the user's tags allow what needs this tag, as the node decides it. */

@@ -78,7 +78,7 @@ const MOST = 500;
 export function Channels() {
   const scope = vhost.value ? `/vhosts${path(vhost.value)}/channels` : "/channels";
   const channels = useLive<Channel[]>(scope, 3000);
-  const rows = matching(channels.data, (one) => `${one.name} ${one.user} ${one.node}`);
+  const rows = matching(channels.data, (one) => [one.name, one.user, one.node]);
   return (
     <>
       <h1>Channels</h1>

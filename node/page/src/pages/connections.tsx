@@ -179,10 +179,7 @@ export function Connections() {
   const live = useLive<Connection[]>(`${scope}?columns=${COLUMNS}`, 3000);
   const choice = useChoice<Connection>((one) => `${one.node} ${one.name}`, clientOf);
   const by = route.value.query.get("group") ?? "";
-  const rows = matching(
-    live.data,
-    (one) => `${one.name} ${one.user_provided_name} ${one.user} ${one.peer_host} ${one.node}`,
-  );
+  const rows = matching(live.data, (one) => [clientOf(one), one.name, one.user, one.peer_host, one.node]);
   return (
     <>
       <h1>Connections</h1>

@@ -3,7 +3,7 @@
 import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { submit } from "../action";
-import { fetchApi, path } from "../api";
+import { fetchApi, get, isLoginRefusal, path } from "../api";
 import { counted } from "../counts";
 import { visible } from "../format";
 import { PolicyEffectTable } from "../parts/policy_effects";
@@ -11,6 +11,7 @@ import { Table } from "../parts/table";
 import { type Plan, planOf, type Step } from "../plans";
 import type { PolicyEffects } from "../policy_effect";
 import { route, vhost } from "../router";
+import { endLogin } from "../token";
 
 interface Change {
   action: string;
@@ -30,13 +31,16 @@ interface Preview {
 
 const scope = () => (vhost.value ? path(vhost.value) : "");
 
+const fileName = () =>
+  `definitions-${vhost.value ? `of-vhost-${encodeURIComponent(vhost.value)}-` : ""}${new Date().toISOString().slice(0, 10)}.json`;
+
 async function download(): Promise<void> {
   const definitions = await (await fetchApi("GET", `/definitions${scope()}`)).json();
   const link = document.createElement("a");
   link.href = URL.createObjectURL(
     new Blob([JSON.stringify(definitions, null, 2)], { type: "application/json" }),
   );
-  link.download = `definitions-${new Date().toISOString().slice(0, 10)}.json`;
+  link.download = fileName();
   link.click();
   URL.revokeObjectURL(link.href);
 }
@@ -99,13 +103,18 @@ export function Definitions() {
     if (!(await submit({ what, ...place, steps: [step], details: Changes }, plan))) return;
     chosenFile.value = undefined;
     setSaid({ good: true, text: "Imported." });
+    if (await get("/whoami").then(() => false, isLoginRefusal))
+      endLogin("The import has succeeded. It has changed your user, so log in again.");
   };
   const total = planned?.plan.preview?.total;
   return (
     <>
       <h1>Definitions{vhost.value ? ` of ${vhost.value}` : ""}</h1>
       <p>
-        Users, virtual hosts, permissions, exchanges, queues, bindings and policies; no messages.{" "}
+        {vhost.value
+          ? `The file has only the virtual host ${visible(vhost.value)}, with its exchanges, queues, bindings and policies. For users, permissions and the other hosts, choose all virtual hosts.`
+          : "The file has all users, virtual hosts, permissions, exchanges, queues, bindings and policies."}{" "}
+        It has no messages.{" "}
         <button type="button" onClick={() => download().catch(refuse)}>
           Download
         </button>

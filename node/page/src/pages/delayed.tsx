@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { confirm } from "../action";
+import type { Json } from "../api";
 import { counted } from "../counts";
 import { bytes, count, duration, NONE, time, visible } from "../format";
 import { useLive } from "../live";
@@ -13,6 +14,8 @@ import { followReports, type WorkReport } from "../reports";
 interface Delayed {
   message_id: string;
   message_id_base64?: string;
+  /** Absent while a node of release 0.8.0 leads the exchange. */
+  place?: string;
   due_at: number;
   state: string;
   routing_key: string;
@@ -36,10 +39,28 @@ export const delays = (exchange: Exchange) =>
 function summary(report: Report): string {
   const done = report.cancelled === undefined ? "Released" : "Cancelled";
   let text = `${done} ${count(report.cancelled ?? report.released)} of ${count(report.total)}.`;
-  if (report.too_late) text += ` Too late for ${count(report.too_late)}, due or released already.`;
+  if (report.too_late) text += ` Too late for ${count(report.too_late)}, due, released or cancelled already.`;
   if (report.uncertain) text += " An answer of the leader was lost, so the count may be too low.";
   else if (report.not_found?.length) text += " Too late: no waiting message has this id.";
   return text;
+}
+
+/** What a button acts on: one listed message, all messages with the searched id, or all. */
+function selection(
+  one: Delayed | undefined,
+  searchedId: string,
+  exchange: string,
+): { choice: Record<string, Json>; subject: string } {
+  if (one?.place) {
+    const id = one.message_id ? ` with the id ${visible(one.message_id)}` : "";
+    return { choice: { place: one.place }, subject: `The message${id} that is due at ${time(one.due_at)}` };
+  }
+  const id = one?.message_id ?? searchedId;
+  if (!id) return { choice: { all: true }, subject: `Every waiting message of ${visible(exchange)}` };
+  return {
+    choice: { message_ids: [one?.message_id_base64 ?? id], base64: !!one?.message_id_base64 },
+    subject: `Every waiting message with the id ${visible(id)}`,
+  };
 }
 
 export function DelayedMessages(props: { address: string; vhost: string; name: string; mayChange: boolean }) {
@@ -54,15 +75,13 @@ export function DelayedMessages(props: { address: string; vhost: string; name: s
   );
   const { messages, next, total } = live.data ?? {};
   const button = (verb: "Cancel" | "Release", one?: Delayed) => {
-    const choice = one
-      ? { message_ids: [one.message_id_base64 ?? one.message_id], base64: !!one.message_id_base64 }
-      : { all: true };
+    const { choice, subject } = selection(one, id, name);
     const fate = verb === "Cancel" ? "deleted" : "routed at once";
     const ask = () =>
       confirm({
         what: (counts) => `${verb} ${counted(counts.messages, "delayed messages")}`,
         vhost,
-        about: `Every waiting message ${one ? `with the id ${visible(one.message_id)}` : `of ${visible(name)}`} will be ${fate}.`,
+        about: `${subject} will be ${fate}.`,
         ...(one ? {} : { name }),
         dismiss: "Close",
         steps: [
@@ -103,7 +122,7 @@ export function DelayedMessages(props: { address: string; vhost: string; name: s
       number: true,
       cell: (one) =>
         mayChange &&
-        one.message_id &&
+        (one.place || one.message_id) &&
         one.state === "waiting" && (
           <>
             {button("Release", one)} {button("Cancel", one)}
@@ -132,7 +151,7 @@ export function DelayedMessages(props: { address: string; vhost: string; name: s
         <button type="button" disabled={!next} onClick={() => next && setStarts([...starts, next])}>
           Later
         </button>
-        {mayChange && !!total && !id && [button("Release"), button("Cancel")]}
+        {mayChange && !!messages?.length && [button("Release"), button("Cancel")]}
       </p>
       <Trouble error={live.error} at={live.at} />
       <Table

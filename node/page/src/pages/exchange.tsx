@@ -206,6 +206,9 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
               confirm({
                 what: (counts) => `Delete exchange ${visible(name)}${withLosses(counts)}`,
                 vhost,
+                ...(one && delays(one)
+                  ? { about: "The delayed messages that wait in it are deleted, and never routed." }
+                  : {}),
                 name,
                 steps: [{ method: "DELETE", path: address }],
               }).then((isGone) => isGone && go(["exchanges"]))

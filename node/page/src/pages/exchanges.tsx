@@ -71,7 +71,7 @@ export function Exchanges({ names: [named] }: PageProps) {
       <Table
         caption="Exchanges"
         columns={columns}
-        rows={matching(exchanges.data, (one) => one.name)}
+        rows={matching(exchanges.data, (one) => [shownName(one.name)])}
         id={(one) => `${one.vhost} ${one.name}`}
         empty="No exchange has such a name."
         standard="name"

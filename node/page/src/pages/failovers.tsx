@@ -5,6 +5,7 @@ import { count, duration, NONE, time, visible } from "../format";
 import { useFailovers } from "../marks";
 import { Link, Trouble, timeCell } from "../parts/basics";
 import { Filter, matching, Table } from "../parts/table";
+import { vhost } from "../router";
 
 const CAUSES: Record<string, string> = {
   died: "the node died",
@@ -15,7 +16,15 @@ const CAUSES: Record<string, string> = {
 
 export function Failovers() {
   const live = useFailovers();
-  const rows = matching(live.data, (one) => `${one.name} ${one.vhost} ${one.from} ${one.to} ${one.cause}`);
+  const inVhost = live.data?.filter((one) => !vhost.value || one.vhost === vhost.value);
+  const rows = matching(inVhost, (one) => [
+    one.name,
+    one.vhost,
+    one.from,
+    one.to,
+    one.cause,
+    CAUSES[one.cause],
+  ]);
   return (
     <>
       <h1>Failovers</h1>

@@ -7,8 +7,11 @@ import type { Column } from "../parts/table";
 
 export function NodeState(props: { node: Node }) {
   const { node } = props;
+  if (node.stopped_at) return <State tone="warn">stopped</State>;
   if (!node.running) return <State tone="bad">no answer</State>;
   if (node.standing === "hung_disc") return <State tone="bad">disc hangs</State>;
+  const alarms = [node.mem_alarm && "memory", node.disk_free_alarm && "disc"].filter(Boolean);
+  if (alarms.length > 0) return <State tone="bad">{alarms.join(" and ")} alarm</State>;
   if (node.being_drained) return <State tone="warn">in maintenance</State>;
   if (node.standing && node.standing !== "good")
     return <State tone="warn">{node.standing.replaceAll("_", " ")}</State>;

@@ -30,11 +30,25 @@ function Preview({ preview }: Plan<PolicyPreview>) {
   );
 }
 
-const confirmDeletion = (kind: Kind, policy: Policy, changed: () => void) =>
+interface Identity {
+  kind: Kind;
+  vhost: string;
+  name: string;
+}
+
+const addressOf = ({ kind, vhost, name }: Identity) => `/${kind}${path(vhost, name)}`;
+
+const confirmDeletion = (policy: Identity, changed: () => void, about = "") =>
   confirm<PolicyPreview>({
     what: `Delete policy ${visible(policy.name)}`,
-    command: ctlIn(policy.vhost, kind === "policies" ? "clear_policy" : "clear_operator_policy", policy.name),
-    steps: [{ method: "DELETE", path: `/${kind}${path(policy.vhost, policy.name)}` }],
+    vhost: policy.vhost,
+    about,
+    command: ctlIn(
+      policy.vhost,
+      policy.kind === "policies" ? "clear_policy" : "clear_operator_policy",
+      policy.name,
+    ),
+    steps: [{ method: "DELETE", path: addressOf(policy) }],
     details: Preview,
     changed,
   });
@@ -84,7 +98,7 @@ function List(props: {
                 <button
                   aria-label={`Delete ${one.name}`}
                   type="button"
-                  onClick={() => confirmDeletion(props.kind, one, props.done)}
+                  onClick={() => confirmDeletion({ ...one, kind: props.kind }, props.done)}
                 >
                   Delete
                 </button>
@@ -113,11 +127,16 @@ interface Typed {
 
 const SHOWN = 20;
 
+const identityOf = ({ kind, vhost = "/", name = "" }: Partial<Typed>): Identity => ({
+  kind: kind === "operator" ? "operator-policies" : "policies",
+  vhost,
+  name,
+});
+
 function stepOf(typed: Partial<Typed>): Step {
-  const kind: Kind = typed.kind === "operator" ? "operator-policies" : "policies";
   return {
     method: "PUT",
-    path: `/${kind}${path(typed.vhost ?? "/", typed.name ?? "")}`,
+    path: addressOf(identityOf(typed)),
     body: {
       pattern: typed.pattern ?? "",
       "apply-to": typed.apply ?? "all",
@@ -206,7 +225,10 @@ export function Policies() {
   const plan = usePolicyPlan(typed);
   /** A new form for each policy that is opened. */
   const [opened, setOpened] = useState(0);
+  /** The stored policy that the form changes, if it does not add one. */
+  const [original, setOriginal] = useState<Identity>();
   const edit = (values: Typed) => {
+    setOriginal(values === blank ? undefined : identityOf(values));
     setTyped(values);
     setOpened(opened + 1);
   };
@@ -220,6 +242,11 @@ export function Policies() {
       priority: String(one.priority),
       definition: writeArguments(one.definition),
     });
+  const changed = () => {
+    policies.again();
+    operators.again();
+    setTyped((shown) => shown && { ...shown }); // The preview is asked for again.
+  };
   const save = async (answers: Record<string, string>) => {
     const isSaved = await submit<PolicyPreview>(
       {
@@ -227,15 +254,19 @@ export function Policies() {
         vhost: answers.vhost ?? "/",
         steps: [stepOf(answers)],
         details: Preview,
-        changed: () => {
-          policies.again();
-          operators.again();
-          setTyped((shown) => shown && { ...shown }); // The preview is asked for again.
-        },
+        changed,
       },
       plan instanceof Error ? undefined : plan,
     );
-    return isSaved ? `Policy ${answers.name} is in force.` : undefined;
+    if (!isSaved) return undefined;
+    const saved = identityOf(answers);
+    const inForce = `Policy ${saved.name} is in force.`;
+    if (!original || addressOf(original) === addressOf(saved)) return inForce;
+    // The old policy goes last, so that its queues are never without one.
+    setOriginal(saved);
+    const about = `The policy has been saved as ${visible(saved.name)}. Deleting the old one completes the renaming.`;
+    const isRenamed = await confirmDeletion(original, changed, about);
+    return `${inForce} The old policy ${original.name} ${isRenamed ? "is deleted" : "stays too"}.`;
   };
   return (
     <>

@@ -33,22 +33,46 @@ const BAD = new Set(["node_lost", "majority_lost", "disc_hung"]);
 const WARN = new Set(["alarm_raised", "failover"]);
 const OF_QUEUES = /^(failover|leader_|copy_)/;
 
-function Choice(props: { name: string; label: string; type: "search" | "datetime-local" }) {
-  const shared = {
-    value: route.value.query.get(props.name) ?? "",
-    onInput: (event: { currentTarget: HTMLInputElement }) =>
-      refine({ [props.name]: event.currentTarget.value }),
-  };
-  if (props.type === "search")
-    return <input type="search" aria-label={props.label} placeholder={props.label} size={14} {...shared} />;
+function TextChoice({ name, label }: { name: string; label: string }) {
+  return (
+    <input
+      type="search"
+      aria-label={label}
+      placeholder={label}
+      size={14}
+      value={route.value.query.get(name) ?? ""}
+      onInput={(event) => refine({ [name]: event.currentTarget.value })}
+    />
+  );
+}
+
+/** A time as the field has it: in the browser's zone, and without seconds that are zero. */
+function localTime(text: string): string {
+  const at = new Date(text);
+  if (Number.isNaN(at.getTime())) return "";
+  const shifted = new Date(0);
+  shifted.setUTCFullYear(at.getFullYear(), at.getMonth(), at.getDate());
+  shifted.setUTCHours(at.getHours(), at.getMinutes(), at.getSeconds());
+  return shifted.toISOString().replace(/(:00)?\.000Z$/, "");
+}
+
+/** The address has the time in UTC, so a link means the same period in every zone. */
+function TimeChoice({ name, label }: { name: string; label: string }) {
   return (
     <label>
-      {props.label} <input type="datetime-local" step={1} {...shared} />
+      {label}{" "}
+      <input
+        type="datetime-local"
+        step={1}
+        max="9999-01-01T00:00"
+        value={localTime(route.value.query.get(name) ?? "")}
+        onInput={(event) => refine({ [name]: new Date(event.currentTarget.value).toJSON() })}
+      />
     </label>
   );
 }
 
-/** The address has local times, and the API takes Unix milliseconds. */
+/** The API takes times in Unix milliseconds. */
 function question(view: URLSearchParams): URLSearchParams {
   const asked = new URLSearchParams({ limit: String(SHOWN) });
   for (const name of ["node", "queue", "kind", "text"])
@@ -84,11 +108,11 @@ export function Timeline() {
             </option>
           ))}
         </select>
-        <Choice name="node" label="Node name" type="search" />
-        <Choice name="queue" label="Queue name" type="search" />
-        <Choice name="text" label="Any text" type="search" />
-        <Choice name="since" label="From" type="datetime-local" />
-        <Choice name="until" label="Until" type="datetime-local" />
+        <TextChoice name="node" label="Node name" />
+        <TextChoice name="queue" label="Queue name" />
+        <TextChoice name="text" label="Any text" />
+        <TimeChoice name="since" label="From" />
+        <TimeChoice name="until" label="Until" />
       </p>
       <Trouble error={live.error} at={live.at} />
       <Table<TimelineEvent & { place: number }>

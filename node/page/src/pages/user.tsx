@@ -85,6 +85,7 @@ function TopicPermissions(props: { name: string; vhosts: string[]; live: Live<To
       />
       <Form
         action="Set topic permission"
+        keep
         send={async ({ vhost = "/", exchange = "", write = "", read = "" }) => {
           const isSet = await submit({
             what: `Replace the topic permission of ${visible(name)}`,
@@ -171,6 +172,7 @@ export function UserPage({ names: [name = ""] }: PageProps) {
       />
       <Form
         action="Set permissions"
+        keep
         send={async ({ vhost = "/", configure = "", write = "", read = "" }) => {
           const isSet = await submit({
             what: `Replace the permissions of ${visible(name)}`,

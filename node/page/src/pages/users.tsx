@@ -125,7 +125,7 @@ export function Users() {
           },
           ...matrix(vhosts, (user, vhost) => rights.get(JSON.stringify([user, vhost]))),
         ]}
-        rows={matching(users.data, (one) => one.name)?.slice(0, 1000)}
+        rows={matching(users.data, (one) => [one.name])?.slice(0, 1000)}
         id={(one) => one.name}
         empty="No user has such a name."
         standard="name"

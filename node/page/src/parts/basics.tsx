@@ -47,7 +47,7 @@ export function Gauge(props: {
   const { used, of } = props;
   if (used === undefined) return <span class="faint">{NONE}</span>;
   const show = props.plain ? count : bytes;
-  const share = of ? Math.min(1, used / of) : 0;
+  const share = of === undefined ? 0 : used >= of ? 1 : used / of;
   const tone = props.alarm || share > 0.95 ? "bad" : share > 0.8 ? "warn" : "good";
   return (
     <span class="gauge">

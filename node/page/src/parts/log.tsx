@@ -3,6 +3,7 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { path } from "../api";
 import { useLive } from "../live";
+import { containsCaseless } from "../rows";
 import { Trouble } from "./basics";
 
 const SEVERE = /\[(warning|error|critical)\]/;
@@ -15,7 +16,7 @@ export function Log(props: { node: string }) {
   const [text, setText] = useState("");
   const live = useLive<{ lines: string[] }>(stopped ? null : `/nodes${path(props.node)}/log`);
   const lines = (stopped ?? live.data?.lines ?? []).filter(
-    (line) => (!severe || SEVERE.test(line)) && line.toLowerCase().includes(text.toLowerCase()),
+    (line) => (!severe || SEVERE.test(line)) && containsCaseless(line, text),
   );
   const box = useRef<HTMLPreElement>(null);
   const follows = useRef(true);

@@ -6,6 +6,7 @@ import { visible } from "../format";
 import { type Hit, pageOf } from "../found";
 import { allowedEntries } from "../menu";
 import { href } from "../router";
+import { containsCaseless } from "../rows";
 import { Dialog } from "./dialog";
 
 async function find(text: string, signal: AbortSignal): Promise<Hit[]> {
@@ -35,9 +36,7 @@ export function Search(props: { close: () => void }) {
       clearTimeout(timer);
     };
   }, [text]);
-  const pages = allowedEntries().filter(
-    (one) => text !== "" && one.title.toLowerCase().includes(text.toLowerCase()),
-  );
+  const pages = allowedEntries().filter((one) => text !== "" && containsCaseless(one.title, text));
   /** Up and down between the field and what was found. */
   const step = (event: KeyboardEvent) => {
     if (event.key !== "ArrowDown" && event.key !== "ArrowUp") return;

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import { refine, route } from "../router";
-import { sorted, steady } from "../rows";
+import { containsCaseless, sorted, steady } from "../rows";
 
 export interface Column<T> {
   id: string;
@@ -147,7 +147,8 @@ export function Filter(props: { label: string }) {
   );
 }
 
-export function matching<T>(rows: T[] | undefined, text: (row: T) => string): T[] | undefined {
-  const wanted = (route.value.query.get("name") ?? "").toLowerCase();
-  return wanted === "" ? rows : rows?.filter((row) => text(row).toLowerCase().includes(wanted));
+/** The rows that have the filter's text in one of their `texts`. */
+export function matching<T>(rows: T[] | undefined, texts: (row: T) => (string | undefined)[]) {
+  const wanted = route.value.query.get("name") ?? "";
+  return wanted === "" ? rows : rows?.filter((row) => containsCaseless(texts(row).join(" "), wanted));
 }
