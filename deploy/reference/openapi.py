@@ -8,7 +8,7 @@ from route_table import Route
 Json = dict[str, Any]
 
 FIELDS = {"summary", "note", "query", "body", "forms", "returns", "statuses", "strict"}
-TEXT_MEDIA = {"text": "text/plain", "events": "text/event-stream"}
+TEXT_MEDIA = {"text": "text/plain", "events": "text/event-stream", "bytes": "application/octet-stream"}
 EMPTY_ANSWERS = {
     "nothing": {204: "The request was carried out."},
     "created": {201: "The object was created. The header `Location` names it."},

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/plumbing/json_reader.h"
+#include "base/table_json.h"
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/impairments.h"
 #include "cluster/metadata/group_arguments.h"
@@ -14,6 +16,7 @@
 #include "cluster/metadata/witness.h"
 #include "cluster/placement/zone_losses.h"
 #include "node/app/app.h"
+#include "node/broker/dead_letter.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
@@ -279,9 +282,15 @@ void explain_queue(AdminCall& call) {
 void explain_route(AdminCall& call) {
   const std::string exchange = call.text("subject"), key = call.text("routing_key");
   auto* vhost = call.broker().vhost(call.vhost());
+  const auto table = json_to_table(object_in(call.args, "headers"));
+  if (!table) return call.sink->fail(table.error());
+  const std::string headers = table->encode();
+  std::vector<std::string_view> extra_keys;
+  if (auto valid = broker::collect_extra_keys(headers, extra_keys); !valid)
+    return call.sink->fail(valid.error());
   std::vector<metadata::QueueUid> uids;
-  if (vhost == nullptr ||
-      vhost->router.route(exchange, key, {}, {}, uids) == broker::routing::Routed::no_exchange)
+  if (vhost == nullptr || vhost->router.route(exchange, key, extra_keys, headers, uids) ==
+                              broker::routing::Routed::no_exchange)
     return call.sink->fail(Errc::not_found,
                            fmt::format("no exchange '{}' in vhost '{}'", exchange, call.vhost()));
   std::vector<std::string> queues, keys;
@@ -291,7 +300,7 @@ void explain_route(AdminCall& call) {
     keys.push_back(binding.routing_key);
   std::string text = fmt::format("exchange '{}' with routing key '{}' reaches ", exchange, key);
   text += queues.empty() ? "no queue" : fmt::format("{} queues: {}", queues.size(), listed(queues));
-  if (vhost->router.depends_on_headers(exchange))
+  if (headers.empty() && vhost->router.depends_on_headers(exchange))
     text += " (for a message without headers; an exchange on the way compares headers)";
   std::vector<std::string> reasons;
   if (queues.empty())

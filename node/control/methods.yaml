@@ -473,7 +473,8 @@ actions:
   reset_samples:
     result: '- ; rates and samples of this node begin anew'
   browse_messages, search_messages:
-    arguments: '`name` `from` and `until` (ids) `limit` (100) `text` `unacked` `truncate` and `payload_from` (bytes) `within` (ms);
+    arguments: '`name` `from` and `until` (ids) `limit` (100) `text` `unacked` `truncate` and `payload_from` (bytes) `within` (ms)
+      `record_from` (adds `record`, a piece of the stored record from that byte in base64, and `record_bytes`);
       `newest` `offset` `time` need the second name'
     result: 'rows {id, arrived_at, exchange, routing_key, properties, payload_bytes, payload, payload_encoding,
       redelivered, delivery_count}, of unacknowledged ones `holder` {channel, consumer_tag, user}; {"next","until","examined","left","unread"}
@@ -484,7 +485,7 @@ actions:
       the lists only with `both`, in the place of the rows
   move_messages:
     arguments: '`name` `target` (a queue of the vhost; "" = they are dropped), and `ids`[] or `all` (with `from`
-      and `until` of the answer before); unless `refuse_drops` is false, it stops before a full target drops messages'
+      and `until` of the answer before), `within` (ms); unless `refuse_drops` is false, it stops before a full target drops messages'
     result: '{"moved","missing","more","at","from","until"}; a message leaves once the target has it'
   migrate:
     arguments: '`name` (the step or `plan_back`; `_gradual` is appended for that option, and then `_vhost` if `vhost`
@@ -604,7 +605,7 @@ actions:
   plugin_directories:
     result: '{"plugin_archives_directory","plugin_expansion_directory","enabled_plugins_file"}'
   explain:
-    arguments: '`kind` (`queue`/`connection`/`stop`/`route`/`zone`) `subject` [`routing_key` `shows_keys`] `vhost`'
+    arguments: '`kind` (`queue`/`connection`/`stop`/`route`/`zone`) `subject` [`routing_key` `headers` `shows_keys`] `vhost`'
     result: '{"ok","text","reasons":[…]}, of a queue also "ruled_out"; the tool exits 1 when `ok` is false'
   locate_node:
     arguments: '`name`'

@@ -39,6 +39,10 @@ def test_messages_of_a_queue_on_another_node(bed):
     eq(ask(bed, "n2", "DELETE", "queues/%2F/here/messages", {"ids": ids[2:4]}).json,
        {"removed": 1, "missing": 1})
     eq([[one["payload"] for one in messages(queue)] for queue in ("here", "there")], [["0", "4"], ["1", "2"]])
+    eq(ask(bed, "n3", "GET", f"queues/%2F/here/messages/{ids[4]}/body").text, "4")
+    ask(bed, "n3", "GET", f"queues/%2F/here/messages/{ids[3]}/body", code=404)
+    eq(ask(bed, "n3", "POST", f"queues/%2F/here/messages/{ids[0]}/publish", {}).json, {"routed": True})
+    until(lambda: [one["payload"] for one in messages("here")] == ["0", "4", "0"], "the copy arrives")
 
 
 @case(env=PLUGIN, oracle=False)

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/encoding.h"
 #include "node/control/message_row.h"
 #include "node/control/messages/message_cursor.h"
 #include "node/control/messages/queue_work.h"
@@ -21,19 +22,14 @@ namespace {
 constexpr std::int64_t kListedMessagesMax = 1'000;
 constexpr std::size_t kListedPayloadsMax = 256 << 10;  // bytes in one call
 constexpr std::int64_t kListedPayloadMax = 128 << 10;  // bytes of one message
+constexpr std::size_t kRecordPieceMax = 256 << 10;
 constexpr std::size_t kSearchTextMax = 255;
-
-Millis listing_time_limit(const AdminCall& call) {
-  constexpr Millis kShortestMs = 20;  // enough to read a body from the disc
-  const Millis longest = call.node.settings().cluster.status_timeout_ms;
-  return std::min(longest, std::max(kShortestMs, call.number("within", longest)));
-}
 
 class MessageListing final : public QueueWork {
  public:
   MessageListing(const AdminCall& call, const metadata::QueueDef& queue,
                  const MessageCursor::Start& start)
-      : QueueWork(call, queue.uid, "browse_messages", listing_time_limit(call)),
+      : QueueWork(call, queue.uid, "browse_messages"),
         cursor_(MessageCursor::make(start)),
         until_(start.until),
         is_stream_(broker::is_stream(queue)),
@@ -108,6 +104,14 @@ class MessageListing final : public QueueWork {
     else
       row["redelivered"] = delivery.redelivered;
     bytes_ += row["payload"].get_string().size();
+    if (const std::int64_t from = call_.number("record_from", -1); from >= 0) {
+      const std::string_view record = delivery.message.record();
+      const std::string_view piece =
+          record.substr(std::min(static_cast<std::size_t>(from), record.size()), kRecordPieceMax);
+      row["record"] = to_base64(piece);
+      row["record_bytes"] = record.size();
+      bytes_ += piece.size();
+    }
     --rows_left_;
     call_.sink->row(row);
   }

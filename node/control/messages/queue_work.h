@@ -39,8 +39,9 @@ inline std::optional<broker::Position> position_of(std::string_view id, metadata
 /// Runs the steps of a call between turns of the loop until the time is up.
 class QueueWork : public WorkShell, public std::enable_shared_from_this<QueueWork> {
  public:
+  /// The argument `within` can shorten the call.
   QueueWork(const AdminCall& call, metadata::QueueUid uid, const char* cause)
-      : QueueWork(call, uid, cause, call.node.settings().cluster.status_timeout_ms) {}
+      : QueueWork(call, uid, cause, time_limit_of(call)) {}
   /// `most` is the longest time that the caller waits for the answer.
   QueueWork(const AdminCall& call, metadata::QueueUid uid, const char* cause, Millis most)
       : call_(call),
@@ -106,6 +107,12 @@ class QueueWork : public WorkShell, public std::enable_shared_from_this<QueueWor
 
  private:
   static constexpr std::chrono::microseconds kFirstPause{60}, kLongestPause{2'000};
+
+  static Millis time_limit_of(const AdminCall& call) {
+    constexpr Millis kShortestMs = 20;  // enough to read a body from the disc
+    const Millis longest = call.node.settings().cluster.status_timeout_ms;
+    return std::min(longest, std::max(kShortestMs, call.number("within", longest)));
+  }
 
   const char* cause_;
   Millis until_{0};

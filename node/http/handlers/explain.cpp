@@ -1,6 +1,7 @@
 // The routes for `rabbitmqctl explain`: why a queue's messages wait, where a message would go, and
 // what happens if a node stops.
 
+#include "base/json_text.h"
 #include "node/clients/rights.h"
 #include "node/http/handlers/handlers.h"
 
@@ -36,7 +37,11 @@ void explain_zone(const CallRef& call) {
 }
 
 void explain_route(const CallRef& call) {
+  const std::string text = call->request.parameter("headers");
+  const json::value headers = text.empty() ? json::object() : parsed_json(text);
+  if (!headers.is_object()) return call->fail(400, "bad_request", "headers must be a JSON object");
   call->pass_on("explain", json::object{{"kind", "route"},
+                                        {"headers", headers},
                                         {"vhost", call->at("vhost")},
                                         {"subject", exchange_name(call->at("name"))},
                                         {"routing_key", call->request.parameter("key")}});

@@ -1,5 +1,7 @@
 // Publishing one message, and taking some from a queue.
 
+#include "node/http/handlers/messages.h"
+
 #include "base/encoding.h"
 #include "base/lenient_values.h"
 #include "base/plumbing/json_reader.h"
@@ -13,6 +15,7 @@
 #include "node/http/handlers/api_caller.h"
 #include "node/control/message_row.h"
 #include "node/http/handlers/handlers.h"
+#include "node/http/handlers/queue_messages.h"
 #include "node/http/server/call.h"
 #include "node/message/conversion.h"
 #include "node/message/frame_fit.h"
@@ -86,27 +89,31 @@ class Settled final : public broker::BatchPublisher {
   CallRef call_;
 };
 
-broker::PublishAdmission::RequestCallback repeat_or_fail(const CallRef& call, int status, const char* error, const char* why) {
+/// Repeats a publish that had to wait. The argument says whether the client has given it up.
+using PublishAgain = std::function<void(bool)>;
+
+broker::PublishAdmission::RequestCallback repeat_or_fail(const CallRef& call, const PublishAgain& again, int status,
+                                                         const char* error, const char* why) {
   return [=](bool repeats) {
-    if (!call->answered()) repeats ? publish(call) : call->fail(status, error, why);
+    if (!call->answered()) repeats ? again(call->request.is_given_up) : call->fail(status, error, why);
   };
 }
 
 /// If the result is false, the request is repeated in its turn, or is answered with 503.
-bool is_body_admitted(const CallRef& call) {
+bool is_body_admitted(const CallRef& call, std::size_t bytes, const PublishAgain& again) {
   const broker::WaitReason reason = broker::PublishAdmission::request_body(
-      call->broker(), call->at("vhost"), call->request.body.size(),
-      repeat_or_fail(call, 503, "unavailable", "the node has too many messages in flight; this one was not published"));
+      call->broker(), call->at("vhost"), bytes,
+      repeat_or_fail(call, again, 503, "unavailable", "the node has too many messages in flight; this one was not published"));
   if (reason == broker::WaitReason::none) return true;
   if (!call->answered()) call->give_up_in_time("the node has too many messages in flight; this one may still arrive");
   return false;
 }
 
 /// If the result is false, the request is repeated in its turn, or is answered with 429 or 503.
-bool is_message_admitted(const CallRef& call) {
+bool is_message_admitted(const CallRef& call, const PublishAgain& again) {
   const broker::WaitReason reason = broker::PublishAdmission::request_message(
       call->broker(), call->user.name, call->at("vhost"),
-      repeat_or_fail(call, 429, "too_many_requests",
+      repeat_or_fail(call, again, 429, "too_many_requests",
                      "the user or the virtual host is over its publish rate limit; the message was not published"));
   if (reason == broker::WaitReason::alarm)
     call->fail(503, "unavailable", "publishing is blocked: " + call->broker().alarms().reason());
@@ -115,10 +122,52 @@ bool is_message_admitted(const CallRef& call) {
 
 bool has_client_left(const Call& call) { return call.request.has_hung_up && call.request.has_hung_up(); }
 
+struct Publication {
+  std::string_view exchange, key, props, payload;
+  std::optional<broker::NativeSection> native{};
+};
+
 /// `is_given_up` says that the client has left while a fault kept its request waiting.
+void send_publication(const CallRef& call, const Publication& message, bool is_given_up, const PublishAgain& again) {
+  auto& broker = call->broker();
+  if (const auto frame_max = call->node.settings().connections.frame_max; !amqp::fits_frame(message.props, frame_max))
+    return call->fail(400, "bad_request",
+                      fmt::format("the properties do not fit into a frame of {} bytes (frame_max)", frame_max));
+  if (broker.vhost(call->at("vhost")) == nullptr) return call->not_found();
+  if (!is_message_admitted(call, again)) return;
+  ApiCaller api(call);
+  const auto settled = std::make_shared<Settled>(call);
+  broker::MessageWriter writer(api.caller, std::shared_ptr<broker::BatchPublisher>(settled));
+  writer.number_messages();
+  writer.order().watch_request([call] { return call->answered() || has_client_left(*call); }, is_given_up);
+  const auto refuse = [&](const Error& error) {
+    if (error.code != Errc::exhausted) return call->fail(error);
+    call->fail(503, "unavailable", "publishing is blocked: " + error.text);
+  };
+  if (auto routed = writer.route(message.exchange, message.key, broker::IfUnroutable::report); !routed)
+    return refuse(routed.error());
+  if (writer.waits_for_bindings()) {
+    broker.env().await_freshness([call, again, is_given_up, since = broker.steady_ms()] {
+      if (!call->serving() || call->answered()) return;
+      const bool is_late = call->broker().steady_ms() - since >= broker::OrderGuard::kLateMs;
+      again(is_given_up || (is_late && has_client_left(*call)));
+    });
+    return call->give_up_in_time("this node may lack the cluster's latest bindings; the message may still arrive");
+  }
+  if (auto begun = writer.begin(message.props, message.payload.size(), message.native ? &*message.native : nullptr); !begun)
+    return refuse(begun.error());
+  settled->sent = true;
+  writer.append(message.payload);
+  settled->routed = writer.finish() != broker::MessageWriter::Outcome::returned;
+  writer.flush();
+  if (!call->node.cluster().other_names().empty())
+    call->give_up_in_time("not all queues have confirmed the message, since a node does not answer; it may still arrive");
+}
+
 void publish_message(const CallRef& call, bool is_given_up) {
+  const PublishAgain again = [call](bool has_left) { publish_message(call, has_left); };
   if (auto serves = broker::check_primary(call->broker().catalogue()); !serves) return call->fail(serves.error());
-  if (!is_body_admitted(call)) return;
+  if (!is_body_admitted(call, call->request.body.size(), again)) return;
   json::object body;
   if (!call->read_body(body)) return;
   const std::string exchange = exchange_name(call->at("name"));
@@ -143,42 +192,66 @@ void publish_message(const CallRef& call, bool is_given_up) {
   if (const auto* given = body.if_contains("properties"); given != nullptr && given->is_object())
     if (auto valid = read_properties(given->as_object(), properties); !valid) return call->fail(valid.error());
   const std::string props = amqp::encode_properties(properties);
-  if (const auto frame_max = call->node.settings().connections.frame_max; !amqp::fits_frame(props, frame_max))
-    return call->fail(400, "bad_request",
-                      fmt::format("the properties do not fit into a frame of {} bytes (frame_max)", frame_max));
-  if (broker.vhost(call->at("vhost")) == nullptr) return call->not_found();
-  if (!is_message_admitted(call)) return;
-  ApiCaller api(call);
-  const auto settled = std::make_shared<Settled>(call);
-  broker::MessageWriter writer(api.caller, std::shared_ptr<broker::BatchPublisher>(settled));
-  writer.number_messages();
-  writer.order().watch_request([call] { return call->answered() || has_client_left(*call); }, is_given_up);
-  const auto refuse = [&](const Error& error) {
-    if (error.code != Errc::exhausted) return call->fail(error);
-    call->fail(503, "unavailable", "publishing is blocked: " + error.text);
-  };
-  if (auto routed = writer.route(exchange, key, broker::IfUnroutable::report); !routed) return refuse(routed.error());
-  if (writer.waits_for_bindings()) {
-    broker.env().await_freshness([call, is_given_up, since = broker.steady_ms()] {
-      if (!call->serving() || call->answered()) return;
-      const bool is_late = call->broker().steady_ms() - since >= broker::OrderGuard::kLateMs;
-      publish_message(call, is_given_up || (is_late && has_client_left(*call)));
-    });
-    return call->give_up_in_time("this node may lack the cluster's latest bindings; the message may still arrive");
-  }
-  if (auto begun = writer.begin(props, payload.size()); !begun)
-    return refuse(begun.error());
-  settled->sent = true;
-  writer.append(payload);
-  settled->routed = writer.finish() != broker::MessageWriter::Outcome::returned;
-  writer.flush();
-  if (!call->node.cluster().other_names().empty())
-    call->give_up_in_time("not all queues have confirmed the message, since a node does not answer; it may still arrive");
+  send_publication(call, {exchange, key, props, payload}, is_given_up, again);
+}
+
+/// Returns the properties with the changes that `set_headers` and `remove_headers` ask for.
+Result<std::string> with_edited_headers(const std::string& props, const json::object& body) {
+  auto changed = broker::json_to_table(object_in(body, "set_headers"));
+  if (!changed) return changed.error();
+  const json::array& removed = array_in(body, "remove_headers");
+  if (changed->empty() && removed.empty()) return props;
+  auto properties = amqp::decode_properties(props);
+  if (!properties) return properties.error();
+  FieldTable headers = std::move(properties->headers).value_or(FieldTable());
+  for (const json::value& name : removed) headers.erase(name.get_string());
+  for (const auto& [name, value] : *changed) headers.set(name, value);
+  properties->headers = std::move(headers);
+  return amqp::encode_properties(*properties);
+}
+
+bool is_valid_edit(const json::object& body) {
+  const auto is_text = [](const json::value& value) { return value.is_string(); };
+  return std::ranges::all_of(body, [&](const json::key_value_pair& field) {
+    if (field.key() == "set_headers") return field.value().is_object();
+    if (field.key() != "remove_headers") return is_text(field.value());
+    return field.value().is_array() && std::ranges::all_of(field.value().get_array(), is_text);
+  });
+}
+
+/// An edited copy has no native section, because that describes the original.
+void send_copy(const CallRef& call, const FetchedMessageRef& message,
+               const std::shared_ptr<const json::object>& edit, bool is_given_up) {
+  const PublishAgain again = [=](bool has_left) { send_copy(call, message, edit, has_left); };
+  if (auto serves = broker::check_primary(call->broker().catalogue()); !serves) return call->fail(serves.error());
+  if (!is_body_admitted(call, message->record.size() + call->request.body.size(), again)) return;
+  const broker::MessageView original = message->view();
+  Publication copy{original.exchange(), original.routing_key(), original.props(), original.body(),
+                   broker::native_of(original)};
+  if (edit->empty()) return send_publication(call, copy, is_given_up, again);
+  const auto props = with_edited_headers(broker::basic_properties(original), *edit);
+  if (!props) return call->fail(props.error());
+  copy.props = *props;
+  copy.native.reset();
+  if (edit->contains("routing_key")) copy.key = text_view_in(*edit, "routing_key");
+  if (edit->contains("payload")) copy.payload = text_view_in(*edit, "payload");
+  send_publication(call, copy, is_given_up, again);
 }
 
 }  // namespace
 
 void publish(const CallRef& call) { publish_message(call, call->request.is_given_up); }
+
+void publish_copy(const CallRef& call) {
+  const auto edit = std::make_shared<json::object>();
+  if (!call->read_body(*edit)) return;
+  if (!is_valid_edit(*edit))
+    return call->fail(400, "bad_request",
+                      "routing_key and payload must be texts, set_headers an object, and remove_headers a list of names");
+  fetch_message(call, [call, edit](const FetchedMessageRef& message) {
+    send_copy(call, message, edit, call->request.is_given_up);
+  });
+}
 
 // ---- get ----------------------------------------------------------------------------------------
 

@@ -1,12 +1,16 @@
 // The routes that inspect, remove and move queued messages. The queue's node works in batches, so
 // that neither its work nor an answer is ever large.
 
+#include "node/http/handlers/queue_messages.h"
+
 #include <fmt/format.h>
 
+#include "base/encoding.h"
 #include "base/json_text.h"
 #include "base/lenient_values.h"
 #include "base/plumbing/json_reader.h"
 #include "node/clients/rights.h"
+#include "node/control/messages/queue_work.h"
 #include "node/http/handlers/api_caller.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
@@ -110,11 +114,70 @@ class MessageList : public std::enable_shared_from_this<MessageList> {
   std::optional<Error> error_;
 };
 
-/// Moves or drops portion after portion, and answers with the sums.
+/// Collects the record of a message piece by piece.
+class MessageFetch : public std::enable_shared_from_this<MessageFetch> {
+ public:
+  MessageFetch(CallRef call, bool has_unacked, std::function<void(const FetchedMessageRef&)> then)
+      : call_(std::move(call)), then_(std::move(then)), has_unacked_(has_unacked) {}
+
+  /// `is_second_look` says that the message was not in the other state.
+  void ask(bool is_second_look = false) {
+    const json::object args{{"vhost", call_->at("vhost")},
+                            {"name", call_->at("name")},
+                            {"from", call_->at("message")},
+                            {"limit", 1},
+                            {"truncate", 0},
+                            {"unacked", is_unacked_},
+                            {"record_from", message_.record.size()}};
+    call_->attempt("browse_messages", args,
+                   [self = shared_from_this(), is_second_look](const Call::Outcome& came) {
+                     self->came(came, is_second_look);
+                   });
+  }
+
+ private:
+  void came(const Call::Outcome& outcome, bool is_second_look) {
+    if (outcome.error) return call_->fail(*outcome.error);
+    if (!call_->serving()) return call_->fail(503, "unavailable", "the broker has stopped");
+    const json::object* row = outcome.rows.empty() ? nullptr : outcome.rows.front().if_object();
+    if (row != nullptr && text_view_in(*row, "id") == call_->at("message")) return add_piece(*row);
+    if (row == nullptr && !text_in(object_of(outcome.result), "next").empty())
+      return call_->fail(503, "unavailable", "the queue did not read the message in time");
+    if (is_second_look || !has_unacked_)
+      return call_->fail(404, "Object Not Found", "the message is no longer in the queue");
+    is_unacked_ = !is_unacked_;
+    ask(true);
+  }
+
+  void add_piece(const json::object& row) {
+    const auto piece = from_base64(text_view_in(row, "record"));
+    if (!piece || piece->empty())
+      return call_->fail(503, "unavailable",
+                         "the queue's leader runs a release that cannot copy a message");
+    const std::size_t size = number_in(row, "record_bytes");
+    if (!message_.charge.set(size))
+      return call_->fail(503, "unavailable", "the node has no memory for this message now");
+    message_.record.reserve(size);
+    message_.record += *piece;
+    if (message_.record.size() < size) return ask();
+    if (!broker::MessageView::valid(message_.record))
+      return call_->fail(500, "internal_error", "the queue's node sent a malformed message");
+    then_(std::make_shared<const FetchedMessage>(std::move(message_)));
+  }
+
+  const CallRef call_;
+  const std::function<void(const FetchedMessageRef&)> then_;
+  const bool has_unacked_;
+  bool is_unacked_{false};
+  FetchedMessage message_{{}, AnswerCharge(call_->node.listings().account)};
+};
+
+/// Moves or drops portion after portion, and answers with the sums. With the argument `within`, it
+/// ends after one portion, and says how to continue.
 class MessageMove : public std::enable_shared_from_this<MessageMove> {
  public:
-  MessageMove(CallRef call, json::object args, const char* word)
-      : call_(std::move(call)), args_(std::move(args)), word_(word) {}
+  MessageMove(CallRef call, json::object args, const char* word, metadata::QueueUid source = 0)
+      : call_(std::move(call)), args_(std::move(args)), word_(word), source_(source) {}
 
   void go_on() {
     call_->attempt("move_messages", args_,
@@ -133,28 +196,83 @@ class MessageMove : public std::enable_shared_from_this<MessageMove> {
     missing_ += number_in(*result, "missing");
     const auto* more = result->if_contains("more");
     is_uncertain_ |= result->contains("uncertain");
-    if (more == nullptr || *more != true) {
-      json::object sums{{word_, moved_}, {"missing", missing_}};
-      if (is_uncertain_) sums["uncertain"] = true;
-      return call_->ok(sums);
-    }
+    if (more == nullptr || *more != true) return answer(nullptr);
     for (const char* key : {"from", "until"}) args_[key] = number_in(*result, key);
     if (auto* ids = args_.if_contains("ids")) {
       auto& left = ids->get_array();
       const auto done = std::min<std::size_t>(number_in(*result, "at"), left.size());
       left.erase(left.begin(), left.begin() + done);
     }
-    go_on();
+    args_.contains("within") ? answer(remaining_choice()) : go_on();
+  }
+
+  json::object remaining_choice() const {
+    if (const auto* ids = args_.if_contains("ids")) return {{"ids", *ids}};
+    return {{"all", true},
+            {"from", server::id_of(source_, number_in(args_, "from"))},
+            {"until", server::id_of(source_, number_in(args_, "until"))}};
+  }
+
+  void answer(json::value next) {
+    json::object sums{{word_, moved_}, {"missing", missing_}};
+    if (is_uncertain_) sums["uncertain"] = true;
+    if (args_.contains("within")) sums["next"] = std::move(next);
+    call_->ok(std::move(sums));
   }
 
   const CallRef call_;
   json::object args_;
   const char* word_;
+  const metadata::QueueUid source_;
   std::uint64_t moved_{0}, missing_{0};
   bool is_uncertain_{false};
 };
 
+/// Copies the fields that limit a move to one portion into `args`.
+Result<void> read_move_portion(const json::object& body, metadata::QueueUid source,
+                               json::object& args) {
+  if (const auto* within = body.if_contains("within")) {
+    if (!within->is_int64() || within->get_int64() < 0)
+      return make_error(Errc::invalid_argument, "within must be a number of milliseconds");
+    args["within"] = *within;
+  }
+  for (const char* key : {"from", "until"}) {
+    if (!body.contains(key)) continue;
+    const auto position = server::position_of(text_view_in(body, key), source);
+    if (!position || *position == 0 || !args.contains("all"))
+      return make_error(
+          Errc::invalid_argument,
+          fmt::format("{} needs all: true, and must be the id of a message of this queue", key));
+    args[key] = *position;
+  }
+  return {};
+}
+
 }  // namespace
+
+void fetch_message(const CallRef& call, std::function<void(const FetchedMessageRef&)> then) {
+  const auto queue = open_queue(call);
+  if (!queue || !permitted(call, Permission::read, ResourceKind::queue, call->at("name"))) return;
+  const bool has_unacked = queue->def().type != metadata::QueueType::stream;
+  std::make_shared<MessageFetch>(call, has_unacked, std::move(then))->ask();
+}
+
+void download_message(const CallRef& call) {
+  fetch_message(call, [call](const FetchedMessageRef& message) {
+    Response response;
+    response.content_type = "application/octet-stream";
+    response.headers.emplace_back("content-disposition", "attachment");
+    response.more = [message, left = message->view().body()](std::string& out,
+                                                             const auto&) mutable {
+      constexpr std::size_t kPieceBytes = 16 << 10;
+      const std::string_view piece = left.substr(0, kPieceBytes);
+      out += piece;
+      left.remove_prefix(piece.size());
+      return left.empty() ? Next::end : Next::more;
+    };
+    call->respond(std::move(response));
+  });
+}
 
 bool read_message_choice(const CallRef& call, json::object& body, json::object& args) {
   const auto queue = open_queue(call);
@@ -247,7 +365,9 @@ void move_messages(const CallRef& call) {
     return call->fail(may.error());
   args["target"] = name;
   args["refuse_drops"] = body["allow_drops"] != true;
-  std::make_shared<MessageMove>(call, std::move(args), "moved")->go_on();
+  const metadata::QueueUid source = open_queue(call)->def().uid;
+  if (auto valid = read_move_portion(body, source, args); !valid) return call->fail(valid.error());
+  std::make_shared<MessageMove>(call, std::move(args), "moved", source)->go_on();
 }
 
 }  // namespace warren::http

@@ -1,5 +1,6 @@
 // The table of routes.
 
+#include "node/http/handlers/queue_messages.h"
 #include "node/http/handlers/recent_events.h"
 #include "node/http/server/routes.h"
 
@@ -8,6 +9,7 @@
 #include "node/http/handlers/delayed_messages.h"
 #include "node/http/handlers/federation.h"
 #include "node/http/handlers/handlers.h"
+#include "node/http/handlers/messages.h"
 #include "node/http/handlers/mqtt_state.h"
 #include "node/http/handlers/own_rights.h"
 #include "node/http/handlers/permission_copy.h"
@@ -142,6 +144,8 @@ const std::vector<Route>& all_routes() {
       {"GET", "/queues/:vhost/:name/messages", kAny, browse_messages},
       {"GET", "/queues/:vhost/:name/groups", kAny, list_message_groups},
       {"DELETE", "/queues/:vhost/:name/messages", kAny, remove_messages, plan_chosen_messages},
+      {"GET", "/queues/:vhost/:name/messages/:message/body", kAny, download_message},
+      {"POST", "/queues/:vhost/:name/messages/:message/publish", kAny, publish_copy},
       {"POST", "/queues/:vhost/:name/move", kAny, move_messages},
       {"POST", "/queues/:vhost/:name/send-back", kAny, send_back_messages, plan_chosen_messages},
       {"POST", "/queues/:vhost/:name/alter", kAny, alter_queue, plan_queue_alteration},

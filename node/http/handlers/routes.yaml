@@ -170,7 +170,7 @@ handlers:
       strict: true
       returns: DelayedReport
       statuses: {503: The work was interrupted.}
-    explain_route: {summary: Explains where an exchange would route a message, returns: Explanation, query: [key]}
+    explain_route: {summary: Explains where an exchange would route a message, returns: Explanation, query: [key, headers]}
 
   Queues:
     list_queues: {summary: Lists queues, returns: list of Queue, query: [rates]}
@@ -208,6 +208,13 @@ handlers:
       summary: Shows a queue's messages without delivering them
       returns: MessagePage
       query: [from, until, limit, text, newest, offset, time, within, state, truncate, payload_from]
+    download_message: {summary: Gives the whole body of a queued message, returns: bytes}
+    publish_copy:
+      summary: Publishes a copy of a queued message to its exchange
+      body: MessageEdit
+      strict: true
+      returns: Routed
+      statuses: {429: The user or the virtual host is over its rate limit.}
     list_message_groups:
       summary: Lists a queue's keys with the most and with the oldest waiting messages, 20 of each by default and at most 100
       returns: MessageGroups
@@ -320,6 +327,7 @@ path:
   destination: The queue (after `q`) or exchange (after `e`) that the binding leads to.
   exchange: The name of a topic exchange.
   id: The `id` of a federation link.
+  message: The `id` of a message in its queue.
   name: The name of the object. The default exchange is called `amq.default`.
   node: The name of a node, such as `rabbit@n1`.
   password: The password to hash.
@@ -371,6 +379,7 @@ query:
   if-empty: boolean. Refuses to delete a queue that has messages.
   if-unused: boolean. Refuses to delete a queue that has consumers, or an exchange that has bindings.
   ignore_descriptor_limit: boolean. Passes on a node that has no file descriptors left for new clients.
+  headers: string. The message's headers, as a JSON object.
   key: string. The routing key.
   limit: integer. The number of rows, at most 1,000. The default is 100 messages or 200 events. `/events` allows 4,000.
   memory: boolean. Adds the parts of the node's memory.
@@ -510,6 +519,11 @@ objects:
   MessageChoice: &choice
     ids: array of string. At most 1,000 ids. A request has either `ids` or `all`.
     all: boolean. Chooses the messages that are in the queue when the request starts.
+  MessageEdit:
+    routing_key: string. Replaces the routing key.
+    payload: string. Replaces the body with this text.
+    set_headers: object. The headers to add or to replace.
+    remove_headers: array of string. The names of the headers to remove.
   MessageGroup:
     key: required string. The key, with `\xNN` for control characters and invalid UTF-8.
     key_base64: required string. The key's bytes. A key above 255 bytes is shortened to a prefix and a hash.
@@ -576,6 +590,9 @@ objects:
     <<: *choice
     target: required string. A queue in the same virtual host.
     allow_drops: boolean. Goes on although a full target then drops its oldest messages.
+    within: integer. Answers after about this many milliseconds. The answer's `next` then chooses the remaining messages, or is null.
+    from: string. With `all`, the id at which the move continues, as `next` gives it.
+    until: string. With `all`, the id before which the move ends, as `next` gives it.
   NodeName:
     node: required string. The name of a node.
   Page:

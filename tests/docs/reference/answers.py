@@ -105,6 +105,11 @@ class Client:
             values["name"] = "super"
         elif path.endswith(("offsets", "/readers")):
             values["name"] = "super-0"
+        elif "{message}" in path:
+            self.send("POST", "/exchanges/x/amq.default/publish",
+                      {"routing_key": "super-0", "payload": "x", "payload_encoding": "string"})
+            first = self.send("GET", "/queues/x/super-0/messages")[2]["messages"][0]
+            values |= {"name": "super-0", "message": first["id"]}
         elif "/feature-flags/" in path:
             values["name"] = "quotas"
         elif re.search(r"/(connections?|channels)/.*{name}", path):
