@@ -10,6 +10,7 @@ import { many } from "./many.mjs";
 import { messageGroups } from "./message_groups.mjs";
 import { offers } from "./offers.mjs";
 import { plans } from "./plans.mjs";
+import { unchanged } from "./unchanged.mjs";
 import { why } from "./why.mjs";
 
 const [url, port, pictures] = process.argv.slice(2);
@@ -20,6 +21,7 @@ await why(url, port);
 await messageGroups(url, port, pictures);
 await alteration(url, pictures);
 await plans(url);
+await unchanged(url, port);
 await everybody(url, pictures);
 await offers(url, port);
 await many(url);

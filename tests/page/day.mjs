@@ -98,6 +98,7 @@ export async function day(url) {
     await button("Move…").click();
     await page.getByLabel("To the queue, in /").fill("later");
     await button("Move 2 chosen messages").click();
+    await agree("Move 2 chosen messages from orders to later", undefined, "Moved 2 messages from orders");
     await button("Move…").waitFor({ state: "hidden" });
     await boxes.nth(0).check();
     await button("Remove…").click();
@@ -111,10 +112,10 @@ export async function day(url) {
     await button("Move…").click();
     await page.getByLabel("To the queue, in /").fill("nowhere");
     await button("Move all messages").click();
-    await page.getByText("there is no queue 'nowhere'").waitFor();
+    await agree("Move all messages from later to nowhere", undefined, "there is no queue 'nowhere'");
     await page.getByLabel("To the queue, in /").fill("orders");
     await button("Move all messages").click();
-    await page.getByText("The messages of later are in orders.").waitFor();
+    await agree("Move all messages from later to orders", undefined, "Moved 2 messages from later");
     await open("queues/%2F/orders", "Queue orders");
     await button("Purge…").click();
     await agree("Purge 20 messages from orders", "orders");

@@ -157,16 +157,16 @@ export async function offers(url, port) {
     await leave();
   });
 
-  await test("a policymaker who may not make the shovel still moves messages", async () => {
+  await test("a user moves messages without the right to configure", async () => {
     await ask("PUT", "/permissions/shop/planner", { configure: "", write: "^amq.default$", read: "^jobs$" });
     const message = { routing_key: "jobs", payload: "x", payload_encoding: "string", properties: {} };
     await ask("POST", "/exchanges/shop/amq.default/publish", message);
-    const { page, open, button, leave } = await visit(url, "planner");
+    const { page, open, button, agree, leave } = await visit(url, "planner");
     await open("queues/shop/jobs", "Queue jobs");
     await button("Move…").click();
     await page.getByLabel("To the queue").fill("other");
     await button("Move all messages").click();
-    await page.getByText("The messages of jobs are in other.").waitFor();
+    await agree("Move all messages from jobs to other", undefined, "Moved 1 message from jobs");
     assert.equal((await ask("GET", "/queues/shop/other")).messages, 1);
     await leave();
   });

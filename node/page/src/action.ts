@@ -22,6 +22,11 @@ export interface Action<Preview = unknown> {
   details?(plan: Plan<Preview>): ComponentChildren;
   /** Reads an answer that reports its progress. The dialog then stays open with the last report. */
   follow?(answer: Response, tell: (report: ComponentChildren) => void): Promise<void>;
+  /**
+   * Carries out a step in several requests, and says whether it got to the end before it was `stopped`. The dialog
+   * stays open with the last report.
+   */
+  perform?(step: Step, stopped: AbortSignal, tell: (report: ComponentChildren) => void): Promise<boolean>;
   /** Is called once if a step may have changed something, so that the view can ask again. */
   changed?(): void;
 }
@@ -116,8 +121,12 @@ export class Run {
     const tell = (report: ComponentChildren) => {
       this.state.value = { ...this.state.value, report };
     };
-    if (action.steps.length > 1) tell(this.progress());
     this.hasSent = true;
+    if (action.perform) {
+      if (await action.perform(step, this.stopper.signal, tell)) this.finished++;
+      return;
+    }
+    if (action.steps.length > 1) tell(this.progress());
     const answer = await sendStep(step, planId, action.follow && this.stopper.signal);
     await action.follow?.(answer, tell);
     this.finished++;
@@ -129,7 +138,7 @@ export class Run {
 
   private end(): void {
     const { action, state, failures } = this;
-    if (this.finished === action.steps.length && !action.follow) {
+    if (this.finished === action.steps.length && !action.follow && !action.perform) {
       this.close();
       return;
     }
@@ -137,7 +146,7 @@ export class Run {
     state.value = {
       phase: "ended",
       left: state.value.left,
-      report: action.steps.length > 1 ? this.progress() : state.value.report,
+      report: action.steps.length > 1 && !action.perform ? this.progress() : state.value.report,
       failure: [
         ...(stopped ? ["Stopped."] : []),
         ...(stopped && action.follow ? [] : failures.slice(0, 5)),

@@ -1,5 +1,6 @@
 /** Asks the node that served this page, through its management API. */
 
+import { type Json, readAnswer, writeJson } from "./json";
 import { currentToken, endLogin, tokenAfter, tokenLogin } from "./token";
 
 export class ApiError extends Error {
@@ -14,7 +15,7 @@ export class ApiError extends Error {
   }
 }
 
-export type Json = string | number | boolean | null | Json[] | { [key: string]: Json };
+export type { Json };
 
 /** A node that is frozen keeps connections open and says nothing. */
 const LONGEST_MS = 8000;
@@ -93,7 +94,7 @@ export async function requestText<T>(
   const timer = method === "GET" ? setTimeout(giveUp, LONGEST_MS) : undefined;
   try {
     const said = await (await fetchApi(method, path, text, stop.signal)).text();
-    return (said === "" ? undefined : JSON.parse(said)) as T;
+    return (said === "" ? undefined : readAnswer(said)) as T;
   } catch (error) {
     if (stop.signal.aborted && !signal?.aborted) throw new ApiError(0, NO_ANSWER);
     throw error;
@@ -113,7 +114,7 @@ function refusalOf(text: string): { error: string; reason: string } | undefined 
 }
 
 const send = <T>(method: string, path: string, body?: Json) =>
-  requestText<T>(method, path, body === undefined ? undefined : JSON.stringify(body));
+  requestText<T>(method, path, body === undefined ? undefined : writeJson(body));
 
 export const get = <T>(path: string, signal?: AbortSignal) => requestText<T>("GET", path, undefined, signal);
 export const put = (path: string, body: Json = {}) => send<void>("PUT", path, body);

@@ -1,6 +1,6 @@
 /** Federation upstreams and links as the API has them, and as the page shows and sets them (pure). */
 
-import type { Json } from "./api";
+import { type Json, writeJson } from "./json";
 
 export interface FederationLink {
   id: string;
@@ -44,7 +44,7 @@ export const urisOf = (upstream: Upstream) => [upstream.value.uri ?? []].flat().
 export const settingsOf = (upstream: Upstream) =>
   Object.entries(upstream.value)
     .filter(([name]) => name !== "uri")
-    .map(([name, value]) => `${name}=${typeof value === "string" ? value : JSON.stringify(value)}`);
+    .map(([name, value]) => `${name}=${typeof value === "string" ? value : writeJson(value)}`);
 
 const NUMBERS = ["prefetch-count", "reconnect-delay", "max-hops", "expires", "message-ttl"];
 const TEXTS = ["ack-mode", "exchange", "queue", "queue-type"];

@@ -1,5 +1,7 @@
 /** Figures as people read them. A missing figure is a dash, never NaN. */
 
+import { writeJson } from "./json";
+
 export const NONE = "–";
 
 const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
@@ -59,7 +61,7 @@ export function time(ms: number, now = Date.now()): string {
 
 /** An argument or header as one line of text. */
 export function value(of: unknown): string {
-  return typeof of === "string" ? of : JSON.stringify(of);
+  return typeof of === "string" ? of : writeJson(of);
 }
 
 export function table(of: Record<string, unknown> | undefined): string {

@@ -7,6 +7,7 @@ import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, fetchApi, get, isLoginRefusal } from "./api";
 import { takeEvents, viewOf } from "./events";
+import { readAnswer } from "./json";
 import { pendingActions, session } from "./session";
 import { endLogin, tokenLogin } from "./token";
 
@@ -91,7 +92,7 @@ async function read<T>(view: string, stop: AbortSignal, came: Came<T>): Promise<
           throw new ApiError(said.status, said.answer?.reason ?? `${said.status}`);
         }
         streaming.value = true;
-        came(event.kind === "data" ? (JSON.parse(event.text) as T) : undefined);
+        came(event.kind === "data" ? readAnswer<T>(event.text) : undefined);
       }
     }
   } catch (error) {

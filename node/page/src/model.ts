@@ -386,8 +386,6 @@ export interface Explanation {
   reasons: string[];
   /** For a queue: the causes that were checked and ruled out. */
   ruled_out?: string[];
-  /** For a route: the target queues. */
-  queues?: string[];
 }
 
 export interface Page<T> {

@@ -1,5 +1,6 @@
 /** What a picture of an exchange's bindings shows: keys on the left, queues and exchanges on the right. */
 
+import { value } from "./format";
 import type { Binding } from "./model";
 
 export interface End {
@@ -38,7 +39,7 @@ const endOf = (one: Binding): End => ({
 
 /** Bindings of a headers exchange have no key, so their arguments are the label. */
 const labelOf = (one: Binding) => {
-  const headers = Object.entries(one.arguments).map(([name, value]) => `${name}=${value}`);
+  const headers = Object.entries(one.arguments).map(([name, of]) => `${name}=${value(of)}`);
   return one.routing_key || headers.join(" ") || "(no key)";
 };
 

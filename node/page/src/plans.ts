@@ -2,6 +2,7 @@
 
 import { ApiError, fetchApi, type Json, requestText } from "./api";
 import type { Counts } from "./counts";
+import { writeJson } from "./json";
 import { pendingActions } from "./session";
 
 export interface Plan<Preview = unknown> {
@@ -28,7 +29,7 @@ export interface Step {
 
 const NO_PLAN: Plan<never> = { id: "", open_id: "", effects: [], counts: {}, destructive: false };
 
-const textOf = ({ body }: Step) => (typeof body === "string" ? body : JSON.stringify(body));
+const textOf = ({ body }: Step) => (body === undefined || typeof body === "string" ? body : writeJson(body));
 const withQuery = (step: Step, query: string) => `${step.path}${step.path.includes("?") ? "&" : "?"}${query}`;
 
 export async function planOf<Preview>(step: Step, signal?: AbortSignal): Promise<Plan<Preview>> {

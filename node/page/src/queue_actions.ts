@@ -11,7 +11,7 @@ export const addressOf = (queue: Queue) => `/queues${path(queue.vhost, queue.nam
 export const nameOf = (queue: Queue) => queue.name;
 
 /** One queue by its name, several by their number. */
-const called = (queues: Queue[]) =>
+export const called = (queues: Queue[]) =>
   queues.length === 1 ? (queues[0]?.name ?? "") : `${count(queues.length)} queues`;
 
 /** A DELETE for each queue. Several queues are listed, each with its virtual host. */

@@ -3,8 +3,9 @@
 import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { submit } from "../action";
-import { fetchApi, get, isLoginRefusal, path } from "../api";
+import { get, isLoginRefusal, path } from "../api";
 import { counted } from "../counts";
+import { download } from "../download";
 import { visible } from "../format";
 import { PolicyEffectTable } from "../parts/policy_effects";
 import { Table } from "../parts/table";
@@ -33,17 +34,6 @@ const scope = () => (vhost.value ? path(vhost.value) : "");
 
 const fileName = () =>
   `definitions-${vhost.value ? `of-vhost-${encodeURIComponent(vhost.value)}-` : ""}${new Date().toISOString().slice(0, 10)}.json`;
-
-async function download(): Promise<void> {
-  const definitions = await (await fetchApi("GET", `/definitions${scope()}`)).json();
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(
-    new Blob([JSON.stringify(definitions, null, 2)], { type: "application/json" }),
-  );
-  link.download = fileName();
-  link.click();
-  URL.revokeObjectURL(link.href);
-}
 
 function Changes({ preview }: Plan<Preview>) {
   if (!preview?.ok) return <p class="bad">Nothing is imported. {preview?.fault}</p>;
@@ -115,7 +105,7 @@ export function Definitions() {
           ? `The file has only the virtual host ${visible(vhost.value)}, with its exchanges, queues, bindings and policies. For users, permissions and the other hosts, choose all virtual hosts.`
           : "The file has all users, virtual hosts, permissions, exchanges, queues, bindings and policies."}{" "}
         It has no messages.{" "}
-        <button type="button" onClick={() => download().catch(refuse)}>
+        <button type="button" onClick={() => download(`/definitions${scope()}`, fileName()).catch(refuse)}>
           Download
         </button>
       </p>

@@ -7,10 +7,11 @@ import { readArguments } from "../arguments";
 import { withLosses } from "../counts";
 import { rate, table, visible } from "../format";
 import { granted, grantedWithin } from "../granted";
+import { writeJson } from "../json";
 import { useLive } from "../live";
 import type { Binding, Exchange, Explanation, Page, Queue } from "../model";
 import { useMoving } from "../moving";
-import { Facts, Field, Fold, Form, Link, Missing, Trouble } from "../parts/basics";
+import { Facts, Field, Fold, Form, Missing, Trouble } from "../parts/basics";
 import { Bound } from "../parts/bound";
 import { PublishForm } from "../parts/publish";
 import { go } from "../router";
@@ -21,13 +22,13 @@ import type { PageProps } from "./props";
 import { UnroutableKeys } from "./unroutable";
 
 /** Asks the node where a message would go; nothing is published. */
-function Route(props: { vhost: string; exchange: string; headers: boolean }) {
+function Route(props: { vhost: string; exchange: string }) {
   const [asked, setAsked] = useState({ key: "", headers: "" });
   const query = new URLSearchParams({ key: asked.key });
   let fault = "";
-  if (props.headers && asked.headers)
+  if (asked.headers)
     try {
-      query.set("headers", JSON.stringify(readArguments(asked.headers)));
+      query.set("headers", writeJson(readArguments(asked.headers)));
     } catch (error) {
       fault = (error as Error).message;
     }
@@ -47,30 +48,17 @@ function Route(props: { vhost: string; exchange: string; headers: boolean }) {
           value={asked.key}
           onInput={(event) => setAsked({ ...asked, key: event.currentTarget.value })}
         />
-        {props.headers && (
-          <textarea
-            aria-label="Headers, one name=value a line"
-            placeholder="header=value"
-            rows={1}
-            onInput={(event) => setAsked({ ...asked, headers: event.currentTarget.value })}
-          />
-        )}
+
+        <textarea
+          aria-label="Headers, one name=value a line"
+          placeholder="header=value"
+          rows={1}
+          onInput={(event) => setAsked({ ...asked, headers: event.currentTarget.value })}
+        />
       </p>
       <p aria-live="polite">
         {fault && <span class="bad">{fault}</span>}
-        {answer?.queues && answer.queues.length > 0 ? (
-          <>
-            →{" "}
-            {answer.queues.slice(0, 50).map((name, at) => (
-              <span key={name}>
-                {at > 0 && ", "}
-                <Link to={["queues", props.vhost, name]}>{name}</Link>
-              </span>
-            ))}
-          </>
-        ) : (
-          answer && <span class={answer.ok ? "" : "warn"}>{answer.text}</span>
-        )}
+        {answer && <span class={answer.ok ? "" : "warn"}>{answer.text}</span>}
       </p>
       <Trouble error={told.error} />
     </section>
@@ -176,7 +164,7 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
       ) : (
         <>
           <h2>Where messages go</h2>
-          <Route vhost={vhost} exchange={name} headers={one?.type === "headers"} />
+          <Route vhost={vhost} exchange={name} />
           <Bound exchange={name} vhost={vhost} bindings={from.data ?? []} queues={queues} />
           <Bindings vhost={vhost} bindings={from.data} end="destination" done={again} />
           {granted("read", "exchange", vhost, name) && grantedWithin(vhost, "write") && (

@@ -1,26 +1,64 @@
 /** One message with everything about it. */
 
 import { useEffect, useState } from "preact/hooks";
-import { get } from "../api";
+import { type ApiError, get, path } from "../api";
+import { editableLines, editsOf } from "../arguments";
 import { otherHeaders } from "../dead_letters";
+import { download } from "../download";
 import { count, NONE, time, value } from "../format";
 import { granted } from "../granted";
 import type { Message } from "../model";
-import { Facts } from "../parts/basics";
+import { Facts, Field, Form, Trouble } from "../parts/basics";
 import { Payload } from "../parts/payload";
-import { PublishForm } from "../parts/publish";
+import { publish } from "../parts/publish";
 import type { Looked } from "../search_state";
 import { DeathHistory } from "./dead_letters";
 
-/** The payload bytes shown in the list. An opened message is fetched in full. */
+/** The payload bytes shown in the list. An opened message shows up to `IN_FULL`. */
 export const FIRST_BYTES = 200;
 const IN_FULL = 131_072;
+
+/** The node copies the message. The request names only what the user has edited. */
+function CopyForm({ address, message }: { address: string; message: Message }) {
+  const { payload } = message;
+  // Fields drop or change line ends.
+  const key = message.routing_key.replace(/[\r\n]/g, "");
+  const isEditable =
+    message.payload_encoding === "string" &&
+    !payload.includes("\r") &&
+    new TextEncoder().encode(payload).length === message.payload_bytes;
+  const headers = editableLines(message.properties.headers ?? {});
+  return (
+    <Form
+      action="Publish"
+      keep
+      send={(answers) => {
+        const { set, remove } = editsOf(headers, answers.headers ?? "");
+        return publish(`${address}/publish`, {
+          ...(answers.key !== key && { routing_key: answers.key ?? "" }),
+          ...(isEditable && answers.body !== payload && { payload: answers.body ?? "" }),
+          ...(set && { set_headers: set }),
+          ...(remove && { remove_headers: remove }),
+        });
+      }}
+    >
+      {isEditable ? (
+        <Field label="Message" name="body" rows={4} value={payload} />
+      ) : (
+        <p class="faint">The node copies the whole body, which cannot be edited here.</p>
+      )}
+      <Field label="Routing key" name="key" value={key} />
+      <Field label="Headers" name="headers" rows={2} hint="One name=value a line" value={headers} />
+    </Form>
+  );
+}
 
 /** One message with everything about it. */
 export function OpenedMessage(props: { address: string; vhost: string; message: Message; unacked: boolean }) {
   const { message } = props;
   const [whole, setWhole] = useState(message.payload_bytes <= FIRST_BYTES ? message : undefined);
   const [again, setAgain] = useState(false);
+  const [failure, setFailure] = useState<ApiError>();
   useEffect(() => {
     if (whole) return;
     const query = new URLSearchParams({ from: message.id, limit: "1", truncate: String(IN_FULL) });
@@ -32,16 +70,9 @@ export function OpenedMessage(props: { address: string; vhost: string; message: 
   }, []);
   if (!whole) return <p class="faint">…</p>;
   const { headers, ...properties } = whole.properties;
-  const download = () => {
-    const link = document.createElement("a");
-    const text = whole.payload;
-    const raw =
-      whole.payload_encoding === "base64" ? Uint8Array.from(atob(text), (c) => c.charCodeAt(0)) : text;
-    link.href = URL.createObjectURL(new Blob([raw]));
-    link.download = `message-${whole.id}`;
-    link.click();
-    URL.revokeObjectURL(link.href);
-  };
+  const address = `${props.address}/messages${path(whole.id)}`;
+  const save = () =>
+    download(`${address}/body`, `message-${whole.id}`).then(() => setFailure(undefined), setFailure);
   return (
     <>
       <DeathHistory vhost={props.vhost} headers={headers} />
@@ -61,7 +92,7 @@ export function OpenedMessage(props: { address: string; vhost: string; message: 
       )}
       <Payload message={whole} />
       <p class="buttons">
-        <button type="button" onClick={download}>
+        <button type="button" onClick={save}>
           Download
         </button>
         {granted("write", "exchange", props.vhost, whole.exchange || "amq.default") && (
@@ -70,13 +101,8 @@ export function OpenedMessage(props: { address: string; vhost: string; message: 
           </button>
         )}
       </p>
-      {again && (
-        <PublishForm
-          vhost={props.vhost}
-          exchange={whole.exchange || "amq.default"}
-          draft={{ body: whole.payload, key: whole.routing_key, headers: headers ?? {}, properties }}
-        />
-      )}
+      <Trouble error={failure} />
+      {again && <CopyForm address={address} message={whole} />}
     </>
   );
 }

@@ -11,6 +11,7 @@ import {
 } from "../alteration";
 import { table, visible } from "../format";
 import { granted } from "../granted";
+import { writeJson } from "../json";
 import type { FormerArguments, Queue } from "../model";
 import { Field, Form, timeCell } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
@@ -29,7 +30,7 @@ const stepOf = (queue: Queue, request: Alteration): Step => ({
   body: request,
 });
 
-const shown = (value: unknown) => (value === undefined ? "none" : visible(JSON.stringify(value)));
+const shown = (value: unknown) => (value === undefined ? "none" : visible(writeJson(value)));
 
 function Report({ preview: report }: Plan<AlterationPlan>) {
   if (!report) return null;

@@ -38,21 +38,3 @@ export function useChoice<T>(id: (row: T) => string, name: (row: T) => string, s
     },
   };
 }
-
-/** Processes the rows one by one, and continues after a failure. */
-export async function inTurn<T>(
-  items: T[],
-  act: (item: T) => Promise<unknown>,
-  name: (item: T) => string,
-): Promise<void> {
-  const failures: string[] = [];
-  for (const item of items) {
-    try {
-      await act(item);
-    } catch (error) {
-      failures.push(`${name(item)}: ${error instanceof Error ? error.message : error}`);
-    }
-  }
-  if (failures.length > 0)
-    throw new Error(`${failures.length} of ${items.length} failed. ${failures.slice(0, 5).join(" · ")}`);
-}

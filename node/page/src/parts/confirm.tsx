@@ -106,7 +106,11 @@ function Question({ run }: { run: Run }) {
             </button>
           )}
           <button type="button" onClick={() => (phase === "running" ? run.stop() : run.close())}>
-            {phase === "ended" ? "Close" : (action.dismiss ?? "Cancel")}
+            {phase === "ended"
+              ? "Close"
+              : phase === "running" && action.perform
+                ? "Stop"
+                : (action.dismiss ?? "Cancel")}
           </button>
         </p>
       </form>

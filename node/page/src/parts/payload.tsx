@@ -3,19 +3,13 @@
 import { useEffect, useState } from "preact/hooks";
 import { bytes } from "../format";
 import { gunzipText, isGzip, type Unpacked } from "../gzip";
+import { laidOut, writeJson } from "../json";
 
 interface Body {
   payload: string;
   payload_encoding: "string" | "base64";
   payload_bytes: number;
-}
-
-function laidOut(text: string): string {
-  try {
-    return JSON.stringify(JSON.parse(text), null, 2);
-  } catch {
-    return text;
-  }
+  properties?: unknown;
 }
 
 function useUnpacked(base64: string): Unpacked | undefined {
@@ -31,10 +25,10 @@ function useUnpacked(base64: string): Unpacked | undefined {
   return done?.of === base64 ? done.unpacked : undefined;
 }
 
-export function Payload(props: { message: Body }) {
+function Content(props: { message: Body; isRaw: boolean }) {
   const { payload, payload_encoding, payload_bytes } = props.message;
   const text = payload_encoding === "string";
-  const unpacked = useUnpacked(text ? "" : payload);
+  const unpacked = useUnpacked(text || props.isRaw ? "" : payload);
   if (unpacked)
     return (
       <>
@@ -48,13 +42,27 @@ export function Payload(props: { message: Body }) {
   const shown = text ? new TextEncoder().encode(payload).length : Math.floor((payload.length * 3) / 4);
   return (
     <>
-      <pre>{text ? laidOut(payload) : payload}</pre>
+      <pre>{text && !props.isRaw ? laidOut(payload) : payload}</pre>
       {!text && <p class="faint">These bytes are no text: they are shown as base64.</p>}
       {shown < payload_bytes && (
         <p class="faint">
           The first {bytes(shown)} of {bytes(payload_bytes)}.
         </p>
       )}
+    </>
+  );
+}
+
+/** The raw view shows the properties as JSON, and the body neither laid out nor unpacked. */
+export function Payload({ message }: { message: Body }) {
+  const [isRaw, setRaw] = useState(false);
+  return (
+    <>
+      <label>
+        <input type="checkbox" checked={isRaw} onChange={() => setRaw(!isRaw)} /> Raw
+      </label>
+      {isRaw && message.properties !== undefined && <pre>{writeJson(message.properties)}</pre>}
+      <Content message={message} isRaw={isRaw} />
     </>
   );
 }
