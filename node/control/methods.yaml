@@ -32,10 +32,10 @@ listings:
     arguments: '`name` `message_ids`[] `base64` `from` `limit` (100)'
     result: rows, and {"total", "next"}, as `DelayedPage` in docs/reference/http-routes.md
   cancel_delayed_messages, release_delayed_messages:
-    arguments: '`name`, `message_ids`[] or `all`, `base64`'
+    arguments: '`name`, `message_ids`[] or `place` or `all`, `base64`'
     result: rows of progress, and then a `DelayedReport`
   delayed_batch:
-    arguments: '`uid` `action` (0 list, 1 cancel, 2 release) `ids`[] `from` `until` `limit`'
+    arguments: '`uid` `action` (0 list, 1 cancel, 2 release) `ids`[] `from` (behind `=`: only that place) `until` `limit`'
     result: '{"handled", "too_late", "found", "messages", "next", "total", "until"}, or {"postponed"} if nothing
       was done; a step of those three methods'
   list_bindings:
@@ -65,7 +65,7 @@ listings:
     result: 'a row per member, as `/api/nodes` of the HTTP API, + listeners, totals{leaders{leaderless[] leaderless_count
       change_ages unlisted_change_age}, age_ms (of sums from a sample), vhosts{vhost→messages_ready messages_unacknowledged
       consumers connections channels} message_stats churn_rates}; of a member that does not answer name, type, running:
-      false'
+      false, and stopped_at (ms) after an orderly stop'
   list_users:
     result: user tags[]
   list_vhosts:

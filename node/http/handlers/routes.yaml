@@ -369,7 +369,7 @@ query:
   after: string. The value of `next` in the previous page.
   allow_unknown_counts: boolean. Returns a queue whose counts are unknown, instead of the status 503.
   base64: boolean. Says that `message_id` is given in base64.
-  contains: string. Keeps the sessions whose client id contains this text.
+  contains: string. Keeps the sessions whose client id contains this text, ignoring case.
   delayed: string. An exchange whose delayed messages are meant.
   download: string. A file name under which a browser saves the answer.
   dry_run: boolean. Reports what would change, and changes nothing.
@@ -392,8 +392,8 @@ query:
   retained: string. An MQTT topic filter whose retained messages are meant. The parameter may be repeated.
   since: integer. The earliest time, in Unix milliseconds.
   until: string. For events, the latest time in Unix milliseconds. For messages, the value of `until` in the previous page of a search.
-  node: string. Keeps the events that concern this node.
-  queue: string. Keeps the events that concern the queues with this name.
+  node: string. Keeps the events that concern a node whose name contains this text.
+  queue: string. Keeps the events that concern a queue whose name contains this text.
   kind: string. Keeps the events whose kind begins with this text.
   newest: boolean. Lists the messages backward, beginning with the newest one or at the given place.
   offset: integer. The offset in a stream at which to begin.
@@ -442,13 +442,15 @@ objects:
   DefinitionsFile:
     file: required file. The definitions in JSON.
   DelayedChoice:
-    message_ids: array of string. Up to 256 values of the property `message_id`. A request has either this or `all`.
+    message_ids: array of string. Up to 256 values of the property `message_id`. A request has either this, `place` or `all`.
+    place: string. The `place` of one listed message.
     base64: boolean. The ids are given in base64.
     all: boolean. Selects every message that the exchange has when the request begins.
     progress: boolean. Answers in `application/x-ndjson`, with a report on each line.
   DelayedMessage:
     message_id: required string. The property `message_id`, or an empty string.
     message_id_base64: string. The exact id, if it has control characters or is not UTF-8.
+    place: string. Selects this message while its state is unchanged. It is absent while a node of release 0.8.0 leads the exchange.
     due_at: required integer. The end of the delay, in Unix milliseconds.
     published_at: required integer. The start of the delay, in Unix milliseconds.
     state: required routing|released|waiting. A message stays in `routing` until all its queues have accepted it.
