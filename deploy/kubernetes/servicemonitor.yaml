@@ -9,3 +9,8 @@ spec:
   endpoints:
     - port: metrics
       interval: 15s
+    - port: metrics
+      path: /metrics/conditions
+      interval: 60s
+      relabelings:
+        - {targetLabel: job, replacement: conditions}

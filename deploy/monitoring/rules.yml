@@ -77,6 +77,11 @@ groups:
         expr: warren_out_of_service_queues > 0
         labels: {severity: critical}
         annotations: {summary: "an internal fault has stopped {{ $value }} queues on {{ $labels.instance }}: rabbitmqctl explain queue gives the cause"}
+      - alert: QueueDamaged
+        expr: warren_queues_damaged > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $value }} queues on {{ $labels.instance }} cannot read their messages: rabbitmqctl verdict names them"}
       - alert: CopyOutOfService
         expr: warren_out_of_service_copies > 0
         labels: {severity: warning}
@@ -182,3 +187,96 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.rabbitmq_cluster }} is neither a primary nor a standby: role {{ $labels.role }}"}
+  # deploy/reference/generate writes the rest of this file from the table of conditions.
+  - name: warren_conditions
+    rules:
+      - alert: NoMajority
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="no_majority"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "The node reaches no majority of the disc nodes. Start the missing nodes, or repair the network. 'rabbitmqctl verdict' has the details."}
+      - alert: Maintenance
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="maintenance"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A node is in maintenance mode. Run 'rabbitmq-upgrade revive' on the node when the work is done. 'rabbitmqctl verdict' has the details."}
+      - alert: NodeVanished
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="node_vanished"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A member has vanished, and is not removed yet. Bring the node back, or remove it from the cluster. 'rabbitmqctl verdict' has the details."}
+      - alert: DiscoveryFailed
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="discovery_failed"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The answers of peer discovery do not count. Check the service that peer discovery asks. 'rabbitmqctl verdict' has the details."}
+      - alert: FlagsDisabled
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="flags_disabled"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "All nodes are upgraded, but some stable flags are not enabled yet. Enable the flags when you no longer need the earlier release. 'rabbitmqctl verdict' has the details."}
+      - alert: TooFewDiscs
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="too_few_discs"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The queue refuses messages because of min-confirm-discs. Start the nodes of its other copies. 'rabbitmqctl verdict' has the details."}
+      - alert: DeadLettersDropped
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="dead_letters_dropped"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Messages have died under the queue's present leader, and its dead letter exchange is missing or routes their key to no queue. Bind a queue to the dead letter exchange. 'rabbitmqctl verdict' has the details."}
+      - alert: DeadLettersKept
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="dead_letters_kept"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The queue keeps dead letters that have failed to arrive, and will send them again. Bind a queue that has room to the dead letter exchange. 'rabbitmqctl verdict' has the details."}
+      - alert: QueueFull
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="queue_full"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The queue is at a length limit, and refuses messages. Add consumers, or raise the limit. 'rabbitmqctl verdict' has the details."}
+      - alert: LimitReached
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="limit_reached"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The virtual host has reached a limit other than a rate. Remove what is unused, or raise the limit. 'rabbitmqctl verdict' has the details."}
+      - alert: ShovelBlocked
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="shovel_blocked"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The shovel's destination takes no messages. Look for an alarm at the destination. 'rabbitmqctl verdict' has the details."}
+      - alert: GroupsUnordered
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="groups_unordered"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A policy gives the queue message groups, and one of its consumers acknowledges automatically. Let the consumer acknowledge manually. 'rabbitmqctl verdict' has the details."}
+      - alert: GroupKeyMissing
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="group_key_missing"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The queue has message groups, and its leader has found no key in any message, or in the last 100. Correct group-by, or the publishers. 'rabbitmqctl verdict' has the details."}
+      - alert: PoliciesTie
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="policies_tie"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Policies of the same priority match the queue, and only one applies. The same two policies get at most five examples. Merge the policies that tie, or give them different priorities. 'rabbitmqctl verdict' has the details."}
+      - alert: ExchangePoliciesTie
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="exchange_policies_tie"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Policies of the same priority match the exchange. Merge the policies that tie, or give them different priorities. 'rabbitmqctl verdict' has the details."}
+      - alert: QueuePaused
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="queue_paused"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "An operator has paused the queue. Run 'rabbitmqctl resume_queue'. 'rabbitmqctl verdict' has the details."}
+      - alert: QueueGrowing
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="queue_growing"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The queue gains messages, and either has no consumer, or holds 100 messages of which the oldest has waited for a minute. Add consumers, or slow the publishers down. 'rabbitmqctl verdict' has the details."}
+      - alert: Migration
+        expr: max by (rabbitmq_cluster) (warren_conditions{kind="migration"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A migration is interrupted, or cannot move a queue. Remove the cause that the migration's status names. 'rabbitmqctl verdict' has the details."}

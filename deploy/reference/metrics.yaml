@@ -1,6 +1,9 @@
 # The sections of docs/reference/metrics.md. A metric goes into the first section whose pattern matches the
 # beginning of its name.
 sections:
+  - title: Conditions
+    names: warren_conditions
+    text: This metric is only on `/metrics/conditions`, and describes the whole cluster, so aggregate it with `max()`. The `kind` is a [condition](conditions.md), or `not_examined` for the parts that the survey has missed.
   - title: Availability and failovers
     names: warren_(failover|queues_(by_state|estimated|on_one_disc)|node_warnings|member_|sick_)
   - title: Latency

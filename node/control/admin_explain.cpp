@@ -30,8 +30,10 @@
 #include "node/control/queue_facts.h"
 #include "node/control/repair/faulty_queues.h"
 #include "node/control/resources/publisher_waits.h"
+#include "node/control/verdict/conditions.h"
 #include "node/control/views/explanation.h"
 #include "node/control/views/queue_account.h"
+#include "node/control/views/queue_problems.h"
 #include "node/control/zone_report.h"
 #include "node/message/message.h"
 #include "node/message/properties.h"
@@ -187,6 +189,16 @@ void explain_there(AdminCall& call, const std::string& node, metadata::QueueUid 
       });
 }
 
+/// The facts for the table of conditions, with the details that the list of problems leaves out.
+QueueHealth detailed_health(const AdminCall& call, const QueueDef& def) {
+  QueueHealth health = health_of_queue(call, def);
+  health.faults = fault_reasons(call, def);
+  health.damage = damage_reasons(call, def);
+  for (const broker::PolicyTie& tie : call.broker().policy_choices.ties_of(def))
+    health.ties.push_back(broker::describe_tie(tie));
+  return health;
+}
+
 /// Explains a queue that this node serves.
 void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
                   const std::string& copies, std::vector<WaitFacts> waits) {
@@ -194,12 +206,12 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
   QueueFacts facts = facts_of(call, queue);
   facts.waits = std::move(waits);
   QueueReasons why = why_slow(facts);
-  if (const auto* def = call.broker().catalogue().find_queue(queue.def().uid))
-    if (auto damage = damage_reasons(call, *def); !damage.empty()) why.reasons = std::move(damage);
-  for (auto& fault : fault_reasons(call, queue.def())) why.reasons.push_back(std::move(fault));
-  const DiscNotes discs = disc_notes(call, queue.def().uid);
-  if (!discs.refusal.empty()) why.reasons.insert(why.reasons.begin(), discs.refusal);
-  std::vector<std::string> notes;
+  const QueueDef* current = call.broker().catalogue().find_queue(queue.def().uid);
+  const QueueHealth health = detailed_health(call, current != nullptr ? *current : queue.def());
+  auto [obstacles, notes, summary] = explain_conditions(health);
+  if (!health.damage.empty()) why.reasons.clear();
+  why.reasons.insert(why.reasons.begin(), obstacles.begin(), obstacles.end());
+  if (queue_checks::may_be_at_work(health)) notes.push_back("unless its job is still running, " + health.stall);
   if (!facts.groups && queue.def().ignores_grouping && metadata::has_group_arguments(queue.def()))
     notes.emplace_back("it ignores x-group-by, because it dates from a release before 0.6.0; the policy key group-by would apply");
   if (facts.groups && broker::text_argument(queue.def().arguments, "x-requeue-to") == "back")
@@ -210,19 +222,15 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
   for (auto& note : debt_notes(call, queue.def().uid)) notes.push_back(std::move(note));
   if (stats.waiting_commits != 0)
     why.reasons.push_back(fmt::format("{} committed transactions wait here for a target queue that is unavailable; their deliveries count as unacknowledged", stats.waiting_commits));
-  bool is_sound = why.reasons.empty() && discs.warning.empty();
+  bool is_sound = why.reasons.empty() && summary.empty();
   for (const auto& one : impaired_copies(call, queue.def().uid)) {
     notes.push_back(one.text);
     is_sound = is_sound && one.reason == membership::Reason::slow;
   }
-  const auto ties = call.broker().policy_choices.ties_of(queue.def());
-  for (const broker::PolicyTie& tie : ties) notes.push_back(broker::describe_tie(tie));
-  if (!ties.empty()) notes.emplace_back("merge the policies that tie, or give them different priorities");
-  const char* const verdict = ties.empty() ? "; no problem found" : "; its policies tie";
   std::string text = fmt::format(
       "queue '{}' in vhost '{}': {} ready, {} unacknowledged, {} consumers{}{}", queue.def().name,
       queue.def().vhost, stats.ready, stats.unacked, stats.consumers, copies,
-      is_sound ? verdict : discs.warning);
+      is_sound ? "; no problem found" : summary);
   answer(call.sink, text, why.reasons, &why.ruled_out, notes);
 }
 

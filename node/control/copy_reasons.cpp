@@ -12,14 +12,12 @@ namespace warren::server {
 DiscNotes disc_notes(const AdminCall& call, metadata::QueueUid uid) {
   const auto now = call.app->queue_groups().confirms().discs_of(uid);
   if (now && now->discs < now->least)
-    return {{},
+    return {false,
             fmt::format("publishes are refused: min-confirm-discs is {}, and only {} {} and up to "
                         "date",
                         now->least, now->discs,
                         now->discs == 1 ? "copy is running" : "copies are running")};
-  if (now && now->on_one_disc)
-    return {"; it confirms on one disc, because no other copy is running and up to date", {}};
-  return {};
+  return {now && now->on_one_disc, {}};
 }
 
 std::vector<std::string> why_no_leader(const AdminCall& call, const metadata::QueueDef& def,

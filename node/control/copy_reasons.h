@@ -9,10 +9,9 @@
 
 namespace warren::server {
 
-/// Both are empty for a queue that confirms on enough discs.
 struct DiscNotes {
-  std::string warning;  ///< to be appended to the first line: the queue confirms on one disc
-  std::string refusal;  ///< why the queue refuses publishes
+  bool is_on_one_disc{false};
+  std::string refusal;  ///< why the queue refuses publishes; empty if it does not
 };
 /// Of a queue that this node serves.
 DiscNotes disc_notes(const AdminCall& call, metadata::QueueUid uid);

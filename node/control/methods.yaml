@@ -421,7 +421,7 @@ actions:
     arguments: '`vhosts`'
     result: rows {kind, vhost, name, reason} of queues and exchanges, 20 at most for each kind; {kind, unnamed} counts the rest
   list_problems:
-    arguments: as for `verdict`
+    arguments: as for `verdict`, and `with_rates` (also the conditions that rest on rates)
     result: the rows of `GET /api/problems`
   list_queue_problems:
     arguments: '`vhosts` `growing` (also the queues that grow)'

@@ -7,7 +7,6 @@
 #include "node/broker/client.h"
 #include "node/broker/publish_holds.h"
 #include "node/control/admin_copies.h"
-#include "node/control/views/queue_account.h"
 #include "node/queues/queue/queue.h"
 #include "node/stats/sampler.h"
 
@@ -86,18 +85,6 @@ std::vector<std::string> debt_notes(const AdminCall& call, metadata::QueueUid ui
   return notes;
 }
 
-std::string reached_limit(const broker::QueueSettings& settings, const broker::QueueStats& stats) {
-  if (settings.overflow == broker::Overflow::drop_head) return {};
-  const auto reached = [](const std::optional<std::int64_t>& limit, std::uint64_t now) {
-    return limit && *limit >= 0 && now >= static_cast<std::uint64_t>(*limit);
-  };
-  if (reached(settings.max_length, stats.ready))
-    return fmt::format("max-length {}", *settings.max_length);
-  if (reached(settings.max_length_bytes, stats.ready_bytes))
-    return fmt::format("max-length-bytes {}", *settings.max_length_bytes);
-  return {};
-}
-
 QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   auto& broker = call.broker();
   const auto stats = queue.stats();
@@ -108,11 +95,9 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   if (const auto plain =
           broker.queues().queue(queue.def().uid)) {  // a stream's messages are not a backlog
     out.ready = stats.ready;
-    out.stall = stall_text(queue.def(), stats);
     out.parking = stats.progress.parking;
     const auto& settings = plain->settings();
     out.pace = {settings.pace, stats.progress.limit, stats.unacked - plain->dead_letters()};
-    out.limit = reached_limit(settings, stats);
     out.dead_letters = settings.dead_letter_at_least_once ? plain->dead_letters() : 0;
     out.dead_letter_exchange = settings.dead_letter_exchange.value_or("");
     out.single_active = settings.single_active;
@@ -126,9 +111,6 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   for (const auto& consumer : queue.consumers()) {
     out.consumers.push_back(facts_of(call, consumer));
     if (consumer.spec.no_ack) out.pace.auto_ack_consumer = out.consumers.back().who;
-    // A consumer that has the queue to itself keeps the order of each key anyway.
-    const bool is_alone = consumer.spec.exclusive || out.single_active || queue.def().exclusive;
-    out.consumers.back().auto_ack = consumer.spec.no_ack && !is_alone;
   }
   out.now_ms = call.node.loop().wall_ms();
   out.behind = copies_behind(call, queue.def());

@@ -11,7 +11,4 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue);
 /// A line for each of the first targets that the messages in the queue's outbox wait for.
 std::vector<std::string> debt_notes(const AdminCall& call, metadata::QueueUid uid);
 
-/// The length limit that keeps messages out; empty if there is none.
-std::string reached_limit(const broker::QueueSettings& settings, const broker::QueueStats& stats);
-
 }  // namespace warren::server

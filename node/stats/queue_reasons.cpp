@@ -141,17 +141,12 @@ void add_group_reasons(const QueueFacts& facts, std::vector<std::string>& out) {
   const bool has_large_key = ahead.largest && ahead.largest->waiting >= ahead.messages / 10;
   if (ahead.is_full && (has_large_key || !ahead.has_free))
     out.push_back(full_look_ahead_reason(*facts.groups));
-  if (ahead.tally.suggests_mistake()) out.push_back(missing_key_text(ahead));
-  const auto automatic = std::ranges::find(facts.consumers, true, &ConsumerFacts::auto_ack);
-  if (automatic != facts.consumers.end()) out.push_back(auto_ack_reason(automatic->who));
 }
 
 /// Adds the reasons why publishers to this queue are held up.
 void blocked(const QueueFacts& facts, std::vector<std::string>& out) {
   if (!facts.alarm.empty()) out.push_back("publishers to all queues are blocked: " + facts.alarm);
   if (!facts.hold.empty()) out.push_back("its publishers are held back: " + facts.hold);
-  if (!facts.limit.empty())
-    out.push_back(fmt::format("it is full ({}) and refuses messages", facts.limit));
   for (const WaitFacts& wait : facts.waits)
     out.push_back(fmt::format("{} in its virtual host {} on {}: {} ({}{})",
                               wait.count == 1
@@ -189,12 +184,7 @@ std::string span_text(Millis span) {
 QueueReasons why_slow(const QueueFacts& facts) {
   QueueReasons out;
   auto& reasons = out.reasons;
-  if (facts.state == "crashed")
-    reasons.emplace_back("the queue cannot read its messages from the store: see the node's log");
   blocked(facts, reasons);
-  if (facts.state == "paused")
-    reasons.emplace_back("deliveries are paused; `rabbitmqctl resume_queue` ends that");
-  if (!facts.stall.empty()) reasons.push_back("it is stuck: " + facts.stall);
   const char* purpose = facts.consumers.empty() ? purpose_of(facts.parking) : nullptr;
   if (purpose != nullptr)
     out.ruled_out.push_back(fmt::format("it needs no consumer, because {}", purpose));

@@ -1,6 +1,6 @@
 #pragma once
 // Explains why a queue is slow. It turns the known facts into a list of reasons, the most serious
-// first. Pure.
+// first. What is wrong with a queue is in the table of conditions instead. Pure.
 
 #include <cstdint>
 #include <optional>
@@ -21,7 +21,6 @@ struct ConsumerFacts {
   Millis oldest_ms{0};            ///< age of its oldest unacknowledged message; 0 = unknown
   bool shares_prefetch{false};    ///< the channel's shared prefetch limit is reached
   std::uint64_t unread_bytes{0};  ///< bytes that the client has not read yet
-  bool auto_ack{false};
 };
 
 /// The publishing connections of one node that wait for the same reason.
@@ -41,12 +40,10 @@ struct PaceFacts {
 
 struct QueueFacts {
   std::string state{"running"};
-  std::string stall;  ///< why the queue is stuck; "" = it is not
   broker::Parking parking{broker::Parking::none};
   std::string alarm;             ///< why publishers to all queues are blocked; "" = they are not
   std::string hold;              ///< why this queue's publishers are held back, and who they are
   std::vector<WaitFacts> waits;  ///< of the publishers in the queue's virtual host
-  std::string limit;  ///< the length limit that makes the queue reject messages; "" = none
   std::uint64_t ready{0}, dead_letters{0};
   std::string dead_letter_exchange;
   PaceFacts pace;

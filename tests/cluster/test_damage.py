@@ -131,6 +131,7 @@ def test_a_single_node_goes_on_without_the_message(bed, arguments):
     eq([state(bed, "hit"), state(bed, "other")], ["damaged", "running"])
     shows(bed.ctl("n1", "explain", "queue", "hit", code=1).text,
           "1 message cannot be read, from position 5 on", "repair_queue")
+    shows(bed.ctl("n1", "verdict", code=69).text, "hit .* is damaged", "repair_queue")
     check(bed.drain("n1", "other") == bodies("other"), "the other queue has changed")
     channel = bed.channel("n1")
     while channel.basic_get("hit")[0]:

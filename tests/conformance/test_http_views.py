@@ -77,6 +77,11 @@ def test_problems_are_reported_until_they_are_solved(env):
     until(lambda: problems(env.node, f"problems/{vhost}") == {
         "dead_letters_dropped": ["dropped"], "dead_letters_kept": ["kept"], "queue_full": ["full"],
         "queue_paused": ["paused"], "limit_reached": ["max-queues"]}, "the problems")
+    for queue in ("dropped", "kept"):
+        explained = get(env.node, f"explain/queue/{vhost}/{queue}")
+        eq((explained["ok"], "exchange 'dlx' does not exist" in explained["text"]), (False, True))
+    eq([env.http("GET", f"/api/health/checks/condition/{kind}")[0]
+        for kind in ("queue_full", "no_majority", "unheard_of")], [503, 200, 404])
     eq(problems(env.node, user=env.user(vhost=env.vhost(), tags=["management"]), password="pw"), {})
     channel.exchange("dlx", "fanout")
     channel.bind("paused", "dlx")

@@ -3,20 +3,25 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/plumbing/json_reader.h"
+#include "cluster/lifecycle/lifecycle.h"
+#include "cluster/membership/feature_flags.h"
+#include "cluster/membership/impairments.h"
+#include "node/app/balancing.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/publish_holds.h"
 #include "node/control/cluster_status.h"
-#include "node/control/verdict/findings.h"
-#include "node/control/verdict/problem_survey.h"
+#include "node/control/verdict/verdict.h"
 #include "node/migration/core/record.h"
 #include "node/runtime/own_call.h"
+#include "node/runtime/warning_watch.h"
 #include "node/stats/sampler.h"
 #include "node/stats/uncounted_queues.h"
 
@@ -29,66 +34,169 @@ namespace {
 /// All parts are requested at once, so a silent member is waited for only once.
 class VerdictSurvey : public std::enable_shared_from_this<VerdictSurvey> {
  public:
-  using Then = std::function<void(json::object, json::object)>;
+  using Then = std::function<void(json::object status, const Verdict&)>;
 
-  VerdictSurvey(AdminCall call, Then then) : call_(std::move(call)), then_(std::move(then)) {}
+  /// A survey `for_verdict` also finds the conditions that rest on rates. It is repeated every few
+  /// seconds, so with thousands of queues, it accepts a recent survey of them.
+  VerdictSurvey(AdminCall call, bool for_verdict, Then then)
+      : call_(std::move(call)), for_verdict_(for_verdict), then_(std::move(then)) {
+    facts_.shows_details = !call_.flag("objects_only");
+  }
 
   void begin() {
     const auto self = shared_from_this();
     if (call_.app != nullptr) begin_object_parts();
     ++open_parts_;
     gather_cluster_status(call_, [self](json::object status) {
-      self->status_ = std::move(status);
+      self->facts_.status = std::move(status);
       self->call_.app_runs() ? self->find_unavailable_queues() : self->end_part();
     });
     end_part();
   }
 
  private:
-  static constexpr std::size_t kQueuesNamed = 3;
+  using Take = std::function<void(const json::object& answer)>;
+  static constexpr std::size_t kQueuesNamed = 20, kKeptSurveysMax = 16;
+  static constexpr Millis kListMs = 2'500;
+  /// An answer is kept for a second for each so many queues, which bounds the share of the CPU.
+  static constexpr std::size_t kQueuesPerKeptSecond = 2'000;
 
-  bool shows_details() const { return !call_.flag("objects_only"); }
-  /// A monitor watches all virtual hosts, although it sees the queues of only some.
+  /// A monitor's verdict covers all virtual hosts, although the monitor sees the queues of only
+  /// some.
   bool watches(const std::string& vhost) const {
-    return shows_details() || vhosts_.contains(vhost);
+    return (for_verdict_ && facts_.shows_details) || vhosts_.contains(vhost);
   }
 
   void begin_object_parts() {
     const metadata::Catalogue& catalogue = call_.broker().catalogue();
     first_new_queue_ = catalogue.next_uid();
-    if (call_.args.contains("vhosts"))
-      for (std::string& vhost : call_.vhosts()) vhosts_.insert(std::move(vhost));
-    ++open_parts_;
-    survey_problems(call_, true, [self = shared_from_this()](json::array rows) {
-      self->problems_ = std::move(rows);
-      self->end_part();
-    });
-    ask("standby_status", "the standby cluster", standby_);
-    if (shows_details() && migration::stored_record(catalogue).phase != migration::Phase::none)
-      ask("migrate_status", "the migration", migration_);
+    AdminCall scoped = call_;
+    if (!scoped.args.contains("vhosts")) scoped.args["all_vhosts"] = true;
+    for (std::string& vhost : scoped.vhosts()) vhosts_.insert(std::move(vhost));
+    ask_or_recall("list_queue_problems", "the queues");
+    ask_or_recall("list_policy_ties", "the ties of policies");
+    ask_for_rows("list_quotas", "the limits", "name", facts_.quotas);
+    ask_for_result("standby_status", "the standby cluster", facts_.standby);
+    if (!facts_.shows_details) return;
+    collect_node_reports();
+    if (migration::stored_record(catalogue).phase != migration::Phase::none)
+      ask_for_result("migrate_status", "the migration", facts_.migration);
+    // A standby runs neither shovels nor links, by design.
+    if (catalogue.cluster().site.passive()) return;
+    ask_for_rows("list_shovels", "the shovels", "vhost", facts_.shovels);
+    ask_for_rows("list_federation_links", "the federation links", "vhost", facts_.links);
   }
 
-  void ask(const char* method, const char* subject, std::optional<json::object>& into) {
+  /// If the call fails, the answer has only the field `failure`.
+  void ask(const char* method, const json::object& args, Millis limit, Take take) {
     ++open_parts_;
-    const Millis limit = call_.node.settings().cluster.status_timeout_ms;
-    call_own_node(call_.node, method, {}, limit,
-                  [self = shared_from_this(), subject, &into](Result<cluster_access::Body> body) {
-                    if (body)
-                      into = std::move(body->fields);
-                    else
-                      self->verdict_.add_gap(fmt::format("{} ({})", subject, body.error().text));
+    call_own_node(call_.node, method, {args, {}}, limit,
+                  [self = shared_from_this(),
+                   take = std::move(take)](const Result<cluster_access::Body>& body) {
+                    take(body ? body->fields : json::object{{"failure", body.error().text}});
                     self->end_part();
                   });
   }
 
+  void note_gaps(const json::object& answer, const char* subject) {
+    if (answer.contains("failure"))
+      verdict_.add_gap(fmt::format("{} ({})", subject, text_in(answer, "failure")));
+    for (const std::string& name : texts_in(answer, "silent_members"))
+      verdict_.add_silent_member(name);
+  }
+
+  void ask_for_result(const char* method, const char* subject, json::object& into) {
+    ask(method, {}, call_.node.settings().cluster.status_timeout_ms,
+        [this, subject, &into](const json::object& answer) {
+          note_gaps(answer, subject);
+          into = answer;
+        });
+  }
+
+  void ask_for_rows(const char* method, const char* subject, const char* vhost_field,
+                    json::array& into) {
+    ask(method, {}, kListMs, [this, subject, vhost_field, &into](const json::object& answer) {
+      note_gaps(answer, subject);
+      for (const json::value& row : array_in(answer, "rows"))
+        if (vhosts_.contains(text_in(row, vhost_field))) into.push_back(row);
+    });
+  }
+
+  void ask_or_recall(const char* method, const char* subject) {
+    const json::object scope{{"vhosts", json::array(vhosts_.begin(), vhosts_.end())},
+                             {"growing", for_verdict_}};
+    auto& kept = call_.node.listings().kept_surveys;
+    const Millis now = call_.node.loop().steady_ms();
+    const std::size_t queues = std::max(call_.broker().queues().replicated_count(),
+                                        call_.broker().queues().served().size());
+    const auto keep_ms = static_cast<Millis>(queues / kQueuesPerKeptSecond) * 1000;
+    std::erase_if(kept, [&](const auto& one) { return now - one.second.steady_ms >= keep_ms; });
+    const std::string key = for_verdict_ && keep_ms != 0 ? method + json::serialize(scope) : "";
+    if (const auto found = kept.find(key); found != kept.end())
+      return take_reports(found->second.answer, subject);
+    ask(method, scope, kListMs, [this, subject, key, &kept](const json::object& answer) {
+      if (!key.empty() && kept.size() < kKeptSurveysMax)
+        kept[key] = {call_.node.loop().steady_ms(), answer};
+      take_reports(answer, subject);
+    });
+  }
+
+  void take_reports(const json::object& answer, const char* subject) {
+    note_gaps(answer, subject);
+    for (const json::value& row : array_in(answer, "rows")) {
+      const std::string kind = text_in(row, "kind"), vhost = text_in(row, "vhost");
+      if (const std::uint64_t unnamed = number_in(row, "unnamed"); unnamed != 0)
+        verdict_.add_unnamed(kind, unnamed);
+      else if (vhosts_.contains(vhost))
+        verdict_.add(kind, {text_in(row, "reason"), vhost, text_in(row, "name")});
+    }
+  }
+
+  /// A node or a link concerns every virtual host.
+  void collect_node_reports() {
+    const membership::MemberTable& table = call_.app->group()->table();
+    for (const membership::Impairment& one : membership::impairments(table)) {
+      const char* slow = one.peer == raft::kNoNode ? "node_slow" : "link_slow";
+      verdict_.add(one.reason == membership::Reason::slow ? slow : "node_not_counted",
+                   {one.text, "", table.name(one.node)});
+    }
+    for (const std::string& problem : call_.app->balancing().summary().problems)
+      verdict_.add("no_room", {problem});
+    for (const transport::NodeWarning& one : call_.node.warnings->board()->warnings())
+      verdict_.add(one.kind, {one.text, "", one.node});
+    for (const auto& one : call_.node.cluster().lifecycle().discovery_watch().problems())
+      verdict_.add(one.kind, {one.text, "", one.node});
+    add_disabled_flags();
+  }
+
+  /// The flags are a problem as soon as `enable_feature_flag all` would enable them.
+  void add_disabled_flags() {
+    ClusterService& cluster = call_.node.cluster();
+    std::vector<membership::FlagView> others;
+    for (const std::string& name : cluster.other_names()) {
+      const membership::NodeBrief* brief = cluster.peer_status().recent_brief(name);
+      if (brief == nullptr || !brief->running || !brief->flags) return;
+      others.push_back(*brief->flags);
+    }
+    const auto flags =
+        membership::flags_to_enable(release(), "all", false, cluster.flags(), others, {});
+    if (!flags || flags->empty()) return;
+    verdict_.add(
+        "flags_disabled",
+        {fmt::format("All nodes are upgraded, but these feature flags are still disabled: {}. "
+                     "Run 'rabbitmqctl enable_feature_flag all', after which no node can go "
+                     "back to the earlier release",
+                     fmt::join(*flags, ", "))});
+  }
+
   void find_unavailable_queues() {
-    UncountedQueues::Reports reports{absent_members(status_), call_.node.loop().wall_ms(),
+    UncountedQueues::Reports reports{absent_members(facts_.status), call_.node.loop().wall_ms(),
                                      first_new_queue_};
     // The walk ends before this object does, because each of its steps holds this object.
     reports.on_unavailable = [this](const metadata::QueueDef& def) {
       if (!watches(def.vhost)) return;
-      if (++unavailable_.count <= kQueuesNamed)
-        unavailable_.examples.push_back({def.vhost, def.name});
+      if (++facts_.unavailable_queues <= kQueuesNamed)
+        facts_.unavailable_examples.push_back({"", def.vhost, def.name});
     };
     call_.node.loop().background_tasks().add(
         "verdict", [self = shared_from_this(),
@@ -101,94 +209,72 @@ class VerdictSurvey : public std::enable_shared_from_this<VerdictSurvey> {
 
   void end_part() {
     if (--open_parts_ != 0) return;
-    call_.app_runs() && status_.contains("can_lose") ? judge() : judge_stopped_node();
-    json::object verdict = verdict_.to_json();
-    verdict["node"] = call_.node.settings().node_name;
-    verdict["time"] = call_.node.loop().wall_ms();
-    then_(std::move(status_), std::move(verdict));
+    if (call_.app_runs() && facts_.status.contains("can_lose")) {
+      collect_own_facts();
+      verdict_.judge(facts_);
+    } else {
+      verdict_ = {};
+      verdict_.judge({.stopped_node = call_.node.settings().node_name});
+      verdict_.add_gap("the fault tolerance, and all queues");
+    }
+    then_(std::move(facts_.status), verdict_);
   }
 
-  void judge_stopped_node() {
-    const std::string& self = call_.node.settings().node_name;
-    Finding stopped{Finding::Level::warning,
-                    "node_stopped",
-                    "node",
-                    fmt::format("The broker on {} is stopped, or has not finished its start", self),
-                    "",
-                    self};
-    stopped.advice = "Ask another node about the cluster.";
-    verdict_.add(std::move(stopped));
-    verdict_.add_gap("the fault tolerance, and all queues");
-  }
-
-  void judge() {
-    judge_members(status_, shows_details(), verdict_);
-    judge_unavailable(unavailable_, status_, verdict_);
-    judge_holds();
-    judge_problems(problems_, verdict_);
-    if (standby_) judge_standby(*standby_, shows_details(), verdict_);
-    if (migration_) judge_migration(*migration_, verdict_);
+  void collect_own_facts() {
+    collect_holds();
     const auto backup = broker::last_backup(call_.broker().catalogue());
-    if (backup && shows_details())
-      judge_backup_age(call_.node.loop().wall_ms() - backup->began_ms, verdict_);
-    judge_dropped_messages();
-    if (call_.args.contains("vhosts") &&
-        vhosts_.size() < call_.broker().catalogue().vhosts().size())
+    if (backup && facts_.shows_details)
+      facts_.backup_age_ms = call_.node.loop().wall_ms() - backup->began_ms;
+    if (for_verdict_) collect_dropped_messages();
+    if (vhosts_.size() < call_.broker().catalogue().vhosts().size() &&
+        call_.args.contains("vhosts"))
       verdict_.add_omission("the queues of virtual hosts in which this user has no permissions");
-    if (!shows_details())
+    if (!facts_.shows_details)
       verdict_.add_omission(
           "certificates, settings, shovels, federation links, backups and the standby cluster, "
           "which need the tag monitoring");
   }
 
-  void judge_holds() {
-    constexpr std::size_t kHoldsNamed = 8, kPublishersNamed = 2;
-    std::size_t holds = 0;
+  void collect_holds() {
+    constexpr std::size_t kPublishersNamed = 2;
     for (const auto& held : call_.broker().alarms().holds().list()) {
-      if (!watches(held.queue->vhost) || ++holds > kHoldsNamed) continue;
+      if (!watches(held.queue->vhost)) continue;
       std::vector<std::string> named;
       for (const broker::HeldPublisher& one : held.publishers.named)
-        if (shows_details() && named.size() < kPublishersNamed)
+        if (facts_.shows_details && named.size() < kPublishersNamed)
           named.push_back(one.user + " on " + one.connection);
-      verdict_.add(
-          {Finding::Level::warning, "publishers_held", held.queue->delays ? "exchange" : "queue",
-           fmt::format("Publishers are held back ({} waiting{}{}): {}", held.publishers.count,
-                       named.empty() ? "" : ": ", fmt::join(named, ", "),
-                       broker::hold_reason(call_.broker(), *held.queue, held.hold)),
-           held.queue->vhost, held.queue->name});
+      verdict_.add("publishers_held",
+                   {.reason = fmt::format(
+                        "Publishers are held back ({} waiting{}{}): {}", held.publishers.count,
+                        named.empty() ? "" : ": ", fmt::join(named, ", "),
+                        broker::hold_reason(call_.broker(), *held.queue, held.hold)),
+                    .vhost = held.queue->vhost,
+                    .name = held.queue->name,
+                    .about = held.queue->delays ? "exchange" : "queue"});
     }
-    if (holds > kHoldsNamed)
-      verdict_.add(
-          {Finding::Level::warning, "publishers_held", "queue",
-           fmt::format("The publishers of {} more queues are held back", holds - kHoldsNamed)});
   }
 
   /// Rates exist only while a plugin or a recent request keeps the sampler running.
-  void judge_dropped_messages() {
+  void collect_dropped_messages() {
     const Sampler* sampler = call_.node.sampler.get();
     const ClusterTotals* totals = sampler == nullptr ? nullptr : &sampler->history().totals();
     if (totals == nullptr)
       return verdict_.add_omission("the rates of messages, which need the management plugin");
     constexpr std::size_t kColumn =
         TotalColumns::first_counter + std::size_t{MessageColumns::drop_unroutable};
-    double rate = shows_details() ? totals->all().rate(kColumn) : 0;
+    facts_.dropped = facts_.shows_details ? totals->all().rate(kColumn) : 0;
     for (const std::string& vhost : vhosts_)
-      if (const Track* track = totals->vhost(vhost); track != nullptr && !shows_details())
-        rate += track->rate(kColumn);
-    if (rate > 0)
-      verdict_.add({Finding::Level::warning, "messages_dropped", "exchange",
-                    fmt::format("{:.1f} messages/s reach no queue and are dropped", rate)});
+      if (const Track* track = totals->vhost(vhost); track != nullptr && !facts_.shows_details)
+        facts_.dropped += track->rate(kColumn);
   }
 
   const AdminCall call_;
+  const bool for_verdict_;
   const Then then_;
-  std::set<std::string> vhosts_;  ///< empty unless the call names some
+  std::set<std::string> vhosts_;
   metadata::QueueUid first_new_queue_{0};
   int open_parts_{1};  ///< begin() itself, and each part that has not ended
-  json::object status_;
-  json::array problems_;
-  std::optional<json::object> standby_, migration_;
-  UnavailableQueues unavailable_;
+  ClusterFacts facts_;
   Verdict verdict_;
 };
 
@@ -199,17 +285,26 @@ void answer_with_verdict(AdminCall& call) {
 }
 
 void list_problems(AdminCall& call) {
-  survey_problems(call, false, [call](const json::array& rows) {
+  const auto answer = [call](const json::object&, const Verdict& verdict) {
     if (!call.goes_on()) return;
-    for (const json::value& row : rows) call.sink->row(row.as_object());
+    for (const json::value& row : verdict.problems(!call.flag("objects_only")))
+      call.sink->row(row.as_object());
     call.sink->done(json::object{});
-  });
+  };
+  std::make_shared<VerdictSurvey>(call, call.flag("with_rates"), answer)->begin();
 }
 
 }  // namespace
 
 void gather_verdict(const AdminCall& call, std::function<void(json::object, json::object)> then) {
-  std::make_shared<VerdictSurvey>(call, std::move(then))->begin();
+  const auto answer = [&node = call.node, then = std::move(then)](json::object status,
+                                                                  const Verdict& verdict) {
+    json::object shown = verdict.to_json();
+    shown["node"] = node.settings().node_name;
+    shown["time"] = node.loop().wall_ms();
+    then(std::move(status), std::move(shown));
+  };
+  std::make_shared<VerdictSurvey>(call, true, answer)->begin();
 }
 
 void add_verdict_methods(AdminTable& table) {

@@ -1,8 +1,8 @@
 #include "node/control/views/queue_problems.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -11,15 +11,16 @@
 #include <vector>
 
 #include "cluster/metadata/walk.h"
+#include "node/app/data_repair.h"
+#include "node/control/admin_damage.h"
 #include "node/control/copy_reasons.h"
-#include "node/control/queue_facts.h"
 #include "node/control/row_mergers.h"
+#include "node/control/verdict/conditions.h"
 #include "node/control/views/order_warnings.h"
 #include "node/control/views/queue_account.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 #include "node/stats/key_reasons.h"
-#include "node/stats/queue_reasons.h"
 #include "node/stats/sampler.h"
 
 namespace warren::server {
@@ -80,22 +81,67 @@ std::string missing_dead_letter_route(broker::Broker& broker, const metadata::Qu
   return fmt::format("exchange '{}' routes the key '{}' to no queue", name, keys.front());
 }
 
-/// Goes through the queues that this node serves.
+/// The length limit that keeps messages out; empty if there is none.
+std::string reached_limit(const broker::QueueSettings& settings, const broker::QueueStats& stats) {
+  if (settings.overflow == broker::Overflow::drop_head) return {};
+  const auto reached = [](const std::optional<std::int64_t>& limit, std::uint64_t now) {
+    return limit && *limit >= 0 && now >= static_cast<std::uint64_t>(*limit);
+  };
+  if (reached(settings.max_length, stats.ready))
+    return fmt::format("max-length {}", *settings.max_length);
+  if (reached(settings.max_length_bytes, stats.ready_bytes))
+    return fmt::format("max-length-bytes {}", *settings.max_length_bytes);
+  return {};
+}
+
+void put_dead_letter_facts(QueueHealth& out, broker::Broker& broker, const metadata::QueueDef& def,
+                           broker::Queue& queue, const broker::QueueStats& stats) {
+  const broker::QueueSettings& settings = queue.settings();
+  if (!settings.dead_letter_exchange) {
+    out.given_up = stats.account.discarded[broker::DeathReason::delivery_limit];
+    out.given_up_ms = stats.given_up_ms;
+    return;
+  }
+  out.dead_letter_exchange = *settings.dead_letter_exchange;
+  out.dead_letters = queue.dead_letters();
+  out.keeps_refused = broker::ServedContents::has_refused_dead_letters(queue);
+  const bool may_have_dropped =
+      !settings.dead_letter_at_least_once && stats.counters.dead_lettered.sum() != 0;
+  if (out.keeps_refused || may_have_dropped)
+    out.missing_route = missing_dead_letter_route(broker, def, out.dead_letter_exchange,
+                                                  settings.dead_letter_routing_key);
+}
+
+std::string missing_group_keys(broker::Broker& broker, metadata::QueueUid uid,
+                               broker::Queue& queue) {
+  if (!queue.settings().grouping) return {};
+  broker::LookAheadReport keys;
+  bool has_keys = false;
+  broker.queues().faults().guard(uid, [&] { has_keys = queue.browser().report_look_ahead(keys); });
+  return has_keys && keys.tally.suggests_mistake() ? missing_key_text(keys) : "";
+}
+
+/// Goes through the queues that this node serves, and through its failed and damaged copies.
 class QueueProblemWalk {
  public:
   explicit QueueProblemWalk(AdminCall call) : call_(std::move(call)) {
     for (std::string& vhost : call_.vhosts()) vhosts_.insert(std::move(vhost));
+    damaged_ = call_.app->group()->repair().copies().damaged();
   }
 
   /// Returns false after the last row.
   bool step() {
     if (walk_.some(call_.broker().queues().served(), kQueuesPerStep,
-                   [this](metadata::QueueUid uid, const auto&) { check(uid); }))
+                   [this](metadata::QueueUid uid, const auto&) { check_served(uid); }))
       return true;
     if (faults_.some(
             call_.broker().queues().faults().own(), kQueuesPerStep,
-            [this](metadata::QueueUid uid, const auto& fault) { report_fault(uid, fault.notice); }))
+            [this](metadata::QueueUid uid, const auto& fault) { check_fault(uid, fault.notice); }))
       return true;
+    for (std::size_t done = 0; !damaged_.empty(); damaged_.pop_back()) {
+      if (++done > kQueuesPerStep) return true;
+      check_damage(damaged_.back());
+    }
     for (const auto& [kind, count] : counts_)
       if (count > kNamedPerKind)
         call_.sink->row({{"kind", kind}, {"unnamed", count - kNamedPerKind}});
@@ -105,116 +151,55 @@ class QueueProblemWalk {
  private:
   static constexpr std::size_t kQueuesPerStep = 32, kNamedPerKind = 20;
 
+  /// Null if the call does not cover the queue.
+  const metadata::QueueDef* covered(metadata::QueueUid uid) const {
+    const metadata::QueueDef* def = call_.broker().catalogue().find_queue(uid);
+    return def != nullptr && vhosts_.contains(def->vhost) ? def : nullptr;
+  }
+
+  std::string on_this_node(std::string_view reason) const {
+    return fmt::format("on {}: {}", call_.node.settings().node_name, reason);
+  }
+
+  void check_served(metadata::QueueUid uid) {
+    const metadata::QueueDef* def = covered(uid);
+    if (def == nullptr || def->delays || is_deleted(call_.broker().catalogue(), *def)) return;
+    QueueHealth health = health_of_queue(call_, *def);
+    if (!call_.flag("growing")) health.gain = 0;
+    if (is_damaged_here(call_.node, *def)) health.is_unreadable = false;  // check_damage() has it
+    report(*def, health);
+  }
+
   /// A queue that is out of service as a whole gets one row, from the node on which it has halted.
-  void report_fault(metadata::QueueUid uid, const broker::FaultNotice& fault) {
-    const metadata::QueueDef* def = call_.broker().catalogue().find_queue(uid);
-    if (def == nullptr || !vhosts_.contains(def->vhost)) return;
-    const std::string reason =
-        fmt::format("on {}: {}", call_.node.settings().node_name, fault.cause);
-    if (fault.state == broker::FaultState::halted)
-      report(*def, "queue_out_of_service", reason);
-    else if (!call_.broker().queues().faults().is_out_of_service(uid))
-      report(*def, "copy_out_of_service", reason);
+  void check_fault(metadata::QueueUid uid, const broker::FaultNotice& fault) {
+    const metadata::QueueDef* def = covered(uid);
+    const bool has_halted = fault.state == broker::FaultState::halted;
+    if (def != nullptr && (has_halted || !call_.broker().queues().faults().is_out_of_service(uid)))
+      report(*def, {.faults = {on_this_node(fault.cause)}, .is_out_of_service = has_halted});
   }
 
-  void check(metadata::QueueUid uid) {
-    const metadata::QueueDef* def = call_.broker().catalogue().find_queue(uid);
-    if (def == nullptr || def->delays || !vhosts_.contains(def->vhost)) return;
-    if (is_deleted(call_.broker().catalogue(), *def)) return;
-    if (def->paused) report(*def, "queue_paused", "");
-    if (def->moves()) {
-      const auto [one_disc, refusal] = disc_notes(call_, uid);
-      if (!refusal.empty()) report(*def, "too_few_discs", refusal);
-      if (!one_disc.empty()) report(*def, "one_disc", "");
-    }
-    const auto queue = call_.broker().queues().queue(uid);
-    if (!queue || queue->has_failed()) return;
-    const broker::QueueStats stats = queue->stats();
-    check_dead_letters(*def, *queue, stats);
-    // Abandoned queues can be many, and must not hide the others.
-    if (const broker::Stall stall = stats.progress.stall; stall != broker::Stall::none)
-      report(*def, stall == broker::Stall::no_consumer ? "queue_unconsumed" : "queue_stuck",
-             stall_text(*def, stats));
-    else if (call_.flag("growing"))
-      check_growth(*def, stats);
-    const std::string limit = reached_limit(queue->settings(), stats);
-    if (!limit.empty()) report(*def, "queue_full", limit);
-    if (stats.consumers != 0)
-      if (const auto reason = unordered_consumer_reason(call_.broker(), *queue); !reason.empty())
-        report(*def, kUnorderedConsumerKind, reason);
-    if (!queue->settings().grouping) return;
-    broker::LookAheadReport keys;
-    bool has_keys = false;
-    call_.broker().queues().faults().guard(
-        uid, [&] { has_keys = queue->browser().report_look_ahead(keys); });
-    if (has_keys && keys.tally.suggests_mistake())
-      report(*def, "group_key_missing", missing_key_text(keys));
+  /// The loss is not counted here, because that takes a pass over the queue.
+  void check_damage(metadata::QueueUid uid) {
+    if (const metadata::QueueDef* def = covered(uid);
+        def != nullptr && is_damaged_here(call_.node, *def))
+      report(*def, {.damage = {on_this_node(
+                        "some of its data cannot be read, and no copy that answers has it")}});
   }
 
-  /// A stream or a parked queue keeps its messages on purpose.
-  void check_growth(const metadata::QueueDef& def, const broker::QueueStats& stats) {
-    const std::uint64_t messages = stats.ready + stats.unacked;
-    if (messages == 0 || !call_.node.sampler || stats.progress.parking != broker::Parking::none)
-      return;
-    const Track* track = call_.node.sampler->queues().past(def.uid).track;
-    if (track == nullptr || track->rate(QueueColumns::messages) <= 0) return;
-    std::string cause;
-    if (stats.consumers == 0)
-      cause = "it has no consumer";
-    else if (stats.progress.limit != broker::PaceLimit::none)
-      cause = fmt::format("it is limited by {}", broker::pace_limit_name(stats.progress.limit));
-    else if (stats.unacked != 0 && (stats.ready != 0 || track->rate(QueueColumns::ack) <= 0))
-      cause = fmt::format("its consumers hold {} unacknowledged", stats.unacked);
-    else
-      return;
-    report(def, "queue_growing",
-           fmt::format("it holds {} {} and gains {:.1f}/s, and {}", messages,
-                       messages == 1 ? "message" : "messages", track->rate(QueueColumns::messages),
-                       cause));
-  }
-
-  /// Requires: the queue has no dead letter exchange.
-  void check_given_up(const metadata::QueueDef& def, const broker::QueueStats& stats) {
-    constexpr Millis kReportedForMs = 3'600'000;
-    const Millis age_ms = std::max<Millis>(0, call_.broker().wall_ms() - stats.given_up_ms);
-    if (stats.given_up_ms == 0 || age_ms > kReportedForMs) return;
-    report(def, "messages_given_up",
-           fmt::format("it has dropped {}, the last one {} ago; a dead letter exchange would keep "
-                       "them",
-                       stats.account.discarded[broker::DeathReason::delivery_limit],
-                       span_text(age_ms)));
-  }
-
-  void check_dead_letters(const metadata::QueueDef& def, broker::Queue& queue,
-                          const broker::QueueStats& stats) {
-    const broker::QueueSettings& settings = queue.settings();
-    if (!settings.dead_letter_exchange) return check_given_up(def, stats);
-    const bool keeps = broker::ServedContents::has_refused_dead_letters(queue);
-    const bool may_have_dropped =
-        !settings.dead_letter_at_least_once && stats.counters.dead_lettered.sum() != 0;
-    if (!keeps && !may_have_dropped) return;
-    const std::string& exchange = *settings.dead_letter_exchange;
-    std::string why =
-        missing_dead_letter_route(call_.broker(), def, exchange, settings.dead_letter_routing_key);
-    if (keeps) {
-      if (why.empty())
-        why = fmt::format("exchange '{}' routes them to no queue, or to one that refuses them",
-                          exchange);
-      report(def, "dead_letters_kept", fmt::format("{} ({} waiting)", why, queue.dead_letters()));
-    } else if (!why.empty()) {
-      report(def, "dead_letters_dropped", why);
-    }
-  }
-
-  void report(const metadata::QueueDef& def, const char* kind, const std::string& reason) {
-    if (++counts_[kind] > kNamedPerKind) return;
-    call_.sink->row({{"kind", kind}, {"vhost", def.vhost}, {"name", def.name}, {"reason", reason}});
+  void report(const metadata::QueueDef& def, const QueueHealth& health) {
+    for (const auto& [row, lines] : conditions_of(health))
+      if (++counts_[row->name] <= kNamedPerKind)
+        call_.sink->row({{"kind", row->name},
+                         {"vhost", def.vhost},
+                         {"name", def.name},
+                         {"reason", fmt::format("{}", fmt::join(lines, "; "))}});
   }
 
   const AdminCall call_;
   std::set<std::string> vhosts_;
   metadata::Walk<metadata::QueueUid> walk_, faults_;
-  std::map<std::string, std::size_t> counts_;
+  std::vector<metadata::QueueUid> damaged_;
+  std::map<std::string_view, std::size_t> counts_;
 };
 
 void list_queue_problems(AdminCall& call) {
@@ -223,6 +208,38 @@ void list_queue_problems(AdminCall& call) {
 }
 
 }  // namespace
+
+QueueHealth health_of_queue(const AdminCall& call, const metadata::QueueDef& def) {
+  broker::Broker& broker = call.broker();
+  QueueHealth out{.is_paused = def.paused, .now_ms = broker.wall_ms()};
+  if (def.moves()) {
+    DiscNotes discs = disc_notes(call, def.uid);
+    out.is_on_one_disc = discs.is_on_one_disc;
+    out.disc_refusal = std::move(discs.refusal);
+  }
+  const auto served = broker.queues().served(def.uid);
+  const auto queue = broker.queues().queue(def.uid);
+  if (!served || broker.queues().faults().own().contains(def.uid) || (queue && queue->has_failed()))
+    return out;
+  const broker::QueueStats stats = served->stats();
+  out.is_unreadable = stats.state == "crashed";
+  if (!queue) return out;  // A stream keeps its messages on purpose.
+  out.ready = stats.ready;
+  out.unacked = stats.unacked;
+  out.consumers = stats.consumers;
+  out.progress = stats.progress;
+  out.stall = stall_text(def, stats);
+  out.stalled_ms = stats.stall.lasted_ms;
+  out.has_own_patience = queue->settings().stuck_after_ms.has_value();
+  out.reached_limit = reached_limit(queue->settings(), stats);
+  put_dead_letter_facts(out, broker, def, *queue, stats);
+  if (stats.consumers != 0) out.unordered_consumer = unordered_consumer_reason(broker, *queue);
+  out.missing_keys = missing_group_keys(broker, def.uid, *queue);
+  if (call.node.sampler && stats.ready + stats.unacked != 0)
+    if (const Track* track = call.node.sampler->queues().past(def.uid).track)
+      out.gain = track->rate(QueueColumns::messages);
+  return out;
+}
 
 void add_queue_problem_methods(AdminTable& table) {
   table["list_queue_problems"] = cluster_list(Needs::app, list_queue_problems, concatenate_rows);

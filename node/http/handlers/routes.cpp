@@ -77,6 +77,7 @@ const std::vector<Route>& all_routes() {
       {"GET", "/health/checks/quorum-queues-without-elected-leaders/vhost/:vhost", kAny, check_elected_leaders},
       {"GET", "/health/checks/quorum-queues-without-elected-leaders/vhost/:vhost/pattern/:pattern", kAny, check_elected_leaders},
       {"GET", "/health/checks/certificate-expiration/:within/:unit", kAny, check_certificates},
+      {"GET", "/health/checks/condition/:kind", kMonitors, check_condition},
 
       {"GET", "/explain/connection/:name", kMonitors, explain_connection},
       {"GET", "/explain/queue/:vhost/:name", kAny, explain_queue},

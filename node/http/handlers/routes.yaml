@@ -23,7 +23,7 @@ handlers:
       returns: list
       query: [since, until, node, queue, kind, text, limit]
     list_failovers: {summary: "Lists leader changes, newest first", returns: list, query: [since]}
-    get_problems: {summary: "Counts the queues, shovels, links and limits that need attention", returns: list}
+    get_problems: {summary: "Counts the nodes, queues, shovels, links and limits that need attention", returns: list}
     list_audit_events: {summary: "Lists the audited changes in the timeline, newest first", returns: list, query: [limit, text]}
     search: {summary: Finds objects of all kinds by a part of their name, query: [q]}
     live: {summary: Sends a view every second as server-sent events, returns: events, query: [view]}
@@ -68,6 +68,7 @@ handlers:
     check_metadata_has_data: {summary: Checks that the metadata is not empty, returns: Health}
     check_elected_leaders: {summary: Checks that quorum queues have leaders, returns: Health}
     check_certificates: {summary: Checks that no listener's certificate expires within a period, returns: Health}
+    check_condition: {summary: Checks that a condition holds nowhere in the cluster, returns: Health}
 
   Logins:
     whoami: {summary: Shows the name and tags of the requesting user, returns: User}

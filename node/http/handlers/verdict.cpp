@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "node/control/admin_values.h"
+#include "node/control/verdict/verdict.h"
+#include "node/http/handlers/handlers.h"
 #include "node/http/server/call.h"
 
 namespace warren::http {
@@ -22,6 +24,16 @@ void get_verdict(const CallRef& call) { call->pass_on("verdict", scope_of_health
 void get_problems(const CallRef& call) {
   call->gather({"list_problems", scope_of_health(call)},
                [call](boost::json::array rows) { call->list(std::move(rows)); });
+}
+
+void check_condition(const CallRef& call) {
+  const server::Condition* condition = server::find_condition(call->at("kind"));
+  if (condition == nullptr) return call->not_found();
+  call->gather({"list_problems", {{"with_rates", true}}},
+               [call, condition](const boost::json::array& rows) {
+                 const std::string failure = server::failure_of_check(rows, *condition);
+                 failure.empty() ? check_passes(call) : check_failed(call, failure);
+               });
 }
 
 }  // namespace warren::http

@@ -7,5 +7,6 @@ namespace warren::http {
 
 void get_verdict(const CallRef& call);
 void get_problems(const CallRef& call);
+void check_condition(const CallRef& call);
 
 }  // namespace warren::http

@@ -6,6 +6,7 @@
 #include "base/plumbing/json_reader.h"
 #include "node/bridges/bridges.h"
 #include "node/control/admin.h"
+#include "node/control/verdict/verdict.h"
 #include "node/http/lists/rows.h"
 #include "node/http/metrics/metrics_node.h"
 #include "node/http/metrics/metrics_objects.h"
@@ -108,6 +109,28 @@ void memory_breakdown(server::Node& node, const std::function<void(Response)>& a
             });
 }
 
+void put_conditions(MetricsText& text, server::Node& node, const boost::json::array& problems) {
+  std::vector<std::string_view> kinds{server::kNotExamined};
+  for (const server::Condition& row : server::conditions()) kinds.push_back(row.name);
+  const std::string& cluster = node.app()->broker().options().cluster_name;
+  text.family("warren_conditions", Metric::gauge, "Cases of each condition in the whole cluster");
+  for (const std::string_view kind : kinds)
+    text.series(labels({{"rabbitmq_cluster", cluster}, {"kind", kind}}),
+                static_cast<double>(server::count_of_problem(problems, kind)));
+}
+
+/// The survey waits for the other members, so it has a path of its own.
+void answer_with_conditions(server::Node& node, const std::function<void(Response)>& answer) {
+  auto call = std::make_shared<Call>(node, Request{}, answer);
+  call->gather({"list_problems", {{"with_rates", true}}},
+               [call](const boost::json::array& problems) {
+                 Response response = text_response();
+                 MetricsText text(response.body);
+                 put_conditions(text, call->node, problems);
+                 call->respond(std::move(response));
+               });
+}
+
 }  // namespace
 
 void handle_metrics(server::Node& node, const Request& request,
@@ -141,6 +164,8 @@ void handle_metrics(server::Node& node, const Request& request,
     with_objects(response, node, {});
   } else if (which == "detailed") {
     detailed(response, node, request);
+  } else if (which == "conditions") {
+    return answer_with_conditions(node, answer);
   } else if (which == "memory-breakdown") {
     return memory_breakdown(node, answer);
   } else {

@@ -110,6 +110,8 @@ class Client:
                       {"routing_key": "super-0", "payload": "x", "payload_encoding": "string"})
             first = self.send("GET", "/queues/x/super-0/messages")[2]["messages"][0]
             values |= {"name": "super-0", "message": first["id"]}
+        elif "/checks/condition/" in path:
+            values["kind"] = "no_majority"
         elif "/feature-flags/" in path:
             values["name"] = "quotas"
         elif re.search(r"/(connections?|channels)/.*{name}", path):

@@ -1,1 +1,1 @@
-warren_test(control_test DEPS warren_control)
+warren_test(control_test DEPS warren_control DEFINITIONS WARREN_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

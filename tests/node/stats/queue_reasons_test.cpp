@@ -73,12 +73,10 @@ TEST(QueueReasons, ALookAheadFullOfFreeKeysIsNoReason) {
 TEST(QueueReasons, WhatBlocksPublishersComesFirst) {
   auto facts = waiting({});
   facts.alarm = "low on memory";
-  facts.limit = "max-length 40";
   facts.waits = {{"rabbit@a", "over the quota", 3, "user 'etl' on a:1 -> b:2"}};
   EXPECT_THAT(
       why_slow(facts).reasons,
       ElementsAre("publishers to all queues are blocked: low on memory",
-                  "it is full (max-length 40) and refuses messages",
                   "3 publishing connections in its virtual host wait on rabbit@a: over the quota "
                   "(such as user 'etl' on a:1 -> b:2)",
                   "40 messages wait and nobody consumes"));
@@ -122,12 +120,10 @@ TEST(QueueReasons, AChannelsSharedPrefetchAndAClientThatDoesNotReadAreToldApart)
               ElementsAre(HasSubstr("a does not read from its connection, 600 KiB wait")));
 }
 
-TEST(QueueReasons, PausedAndCrashedQueuesSaySo) {
+TEST(QueueReasons, TheConsumersOfAPausedQueueAreNotBlamed) {
   auto facts = waiting({busy("a", 0)});
   facts.state = "paused";
-  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(HasSubstr("resume_queue")));
-  facts.state = "crashed";
-  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(HasSubstr("cannot read its messages")));
+  EXPECT_THAT(why_slow(facts).reasons, IsEmpty());
 }
 
 TEST(QueueReasons, MessagesThatDieFasterThanTheyAreConsumed) {
