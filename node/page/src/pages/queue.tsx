@@ -16,7 +16,7 @@ import { purge, removeQueues, togglePause } from "../queue_actions";
 import { go, href } from "../router";
 import { may } from "../session";
 import { shell } from "../shell";
-import { isAway, type Problem } from "../verdict";
+import { isAway } from "../verdict";
 import { Bindings } from "./bindings";
 import { Consumers } from "./consumers";
 import { MessageGroups } from "./message_groups";
@@ -51,18 +51,6 @@ function Why(props: { address: string; away: boolean }) {
       )}
     </section>
   );
-}
-
-/** The overview links here when the queue loses its dead letters, which does not make it slow. */
-function LostDeadLetters({ queue }: { queue: Queue }) {
-  const hasExchange = queue.effective_settings?.some(
-    (one) => one.name === "dead-letter-exchange" && one.value !== null,
-  );
-  const problems = useLive<Problem[]>(hasExchange ? `/problems${path(queue.vhost)}` : null, 5000).data;
-  const loss = problems
-    ?.find((one) => one.kind === "dead_letters_dropped")
-    ?.examples.find((one) => one.name === queue.name);
-  return loss ? <p class="warn">▲ This queue loses its dead letters: {visible(loss.reason)}</p> : null;
 }
 
 interface Place {
@@ -293,7 +281,6 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
           {queue.counted_on && (
             <p class="warn">▲ The counts are estimated from the copy on {queue.counted_on}.</p>
           )}
-          <LostDeadLetters queue={queue} />
           <Why address={address} away={isAway(queue)} />
           <Charts queue={queue} at={live.at} />
           <Facts
