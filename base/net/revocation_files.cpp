@@ -83,7 +83,7 @@ bool RevocationFiles::read(const std::vector<std::string>& sources, const Verify
 RevocationFile RevocationFiles::read_file(const std::string& path, bool is_in_folder,
                                           const Verify& verify) const {
   const auto found = files_.find(path);
-  const RevocationFile known = found == files_.end() ? RevocationFile{} : found->second;
+  RevocationFile known = found == files_.end() ? RevocationFile{} : found->second;
   const std::string stamp = modification_times({path});
   if (stamp == known.stamp) return known;
   const auto bytes = read_regular_file(path, kListFileBytesMax);

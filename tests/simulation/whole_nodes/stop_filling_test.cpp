@@ -34,6 +34,7 @@ class SiteWithSuccessors : public Site {
   }
   static std::vector<std::vector<std::uint64_t>> places(const Machine& asked) {
     std::vector<std::vector<std::uint64_t>> all;
+    all.reserve(std::size(kQueues));
     for (const std::string_view name : kQueues)
       all.push_back(asked.app()->broker().catalogue().find_queue("/", name)->replicas);
     return all;
