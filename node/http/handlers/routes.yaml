@@ -328,6 +328,7 @@ path:
   destination: The queue (after `q`) or exchange (after `e`) that the binding leads to.
   exchange: The name of a topic exchange.
   id: The `id` of a federation link.
+  kind: The name of a condition, such as `queue_unavailable`.
   message: The `id` of a message in its queue.
   name: The name of the object. The default exchange is called `amq.default`.
   node: The name of a node, such as `rabbit@n1`.
