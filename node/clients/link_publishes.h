@@ -1,5 +1,5 @@
 #pragma once
-// What a shovel or a federation link shares with the channel on which it publishes into its own
+// The state that a shovel or a federation link shares with the channel that publishes into its own
 // node. That channel gives the messages the numbers of transfers, and repeats the refused ones.
 
 #include <cstddef>

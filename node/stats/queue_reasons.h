@@ -1,6 +1,6 @@
 #pragma once
 // Explains why a queue is slow. It turns the known facts into a list of reasons, the most serious
-// first. What is wrong with a queue is in the table of conditions instead. Pure.
+// first. The faults of a queue are in the table of conditions instead. Pure.
 
 #include <cstdint>
 #include <optional>

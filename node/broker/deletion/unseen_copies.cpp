@@ -69,7 +69,7 @@ bool deletes_vhost(const metadata::Command& command) {
   return std::holds_alternative<metadata::DeleteVhost>(command);
 }
 
-/// What the commands delete, as DeletionNotices::note() takes it.
+/// Returns the deletions among the commands, in the form that DeletionNotices::note() takes.
 std::vector<metadata::Command> notices_of(const Broker& broker,
                                           const std::vector<metadata::Command>& commands) {
   std::vector<metadata::Command> notices;

@@ -1,4 +1,4 @@
-// What a RevocationStore makes of a folder of lists.
+// Tests how a RevocationStore reads a folder of lists.
 
 #include "base/net/revocation_store.h"
 

@@ -62,7 +62,7 @@ struct ParcelAttempt {
 /// Invariant: a message has at most one attempt under way.
 class Outbox {
  public:
-  /// What the host has learnt about the dead letters that must be sent again.
+  /// The routes that the host has found for the dead letters that must be sent again.
   struct LetterRoutes {
     LettersByTarget reached;  ///< by line_of() the target: a queue of this name has accepted them
     LettersByTarget awaited;  ///< by uid: they have been routed to this target
