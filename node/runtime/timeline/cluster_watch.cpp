@@ -106,10 +106,10 @@ void ClusterWatch::record_if_missing(const Observation& seen) const {
     case Change::removed: return record_(seen.wall_ms, line("node_removed"));
     case Change::returned: break;
   }
-  if (opposite == nullptr) return;
-  const Millis absent_ms = std::max<Millis>(0, seen.wall_ms - opposite->wall_ms);
-  record_(std::max(seen.wall_ms, opposite->wall_ms + 1),
-          line("node_returned").add_number("lasted_ms", absent_ms));
+  // The member may have gone again while this observation waited for its turn.
+  if (opposite == nullptr || opposite->wall_ms >= seen.wall_ms) return;
+  record_(seen.wall_ms,
+          line("node_returned").add_number("lasted_ms", seen.wall_ms - opposite->wall_ms));
 }
 
 void ClusterWatch::compare_conditions(const ClusterSight& sight) {

@@ -71,6 +71,17 @@ TEST_F(ClusterWatchTest, ANodeThatFlapsLeavesOneEventForEachChange) {
                                             "node_lost node=d cause=silent"));
 }
 
+TEST_F(ClusterWatchTest, AReturnThatAwaitsItsTurnDoesNotRevokeALaterLoss) {
+  add(now_ms_, "e", "node_started node=e");
+  pass(100);
+  states_["e"] = State::answers;  // The others notice the new member only after its start.
+  pass(100);
+  states_["e"] = State::disconnected;
+  pass(3'000);
+  EXPECT_THAT(lines(), testing::ElementsAre("node_started node=e", "node_joined node=e",
+                                            "node_lost node=e cause=died"));
+}
+
 TEST_F(ClusterWatchTest, AnOldReportOfAnIsolatedNodeDoesNotHideALaterDeath) {
   add(now_ms_, "d", "node_lost node=a cause=silent");
   pass(5'000);
