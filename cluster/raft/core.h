@@ -265,6 +265,7 @@ class Core {
   using Ballots = std::vector<std::pair<NodeId, bool>>;
   struct Election {
     Ballots pre_votes, votes;
+    NodeId predecessor{};  ///< the leader that has asked for this election
     std::optional<WriteSeq> own_vote_seq;  ///< our own vote counts once this is durable
   };
   struct Leading {
@@ -327,7 +328,7 @@ class Core {
   // election.cpp
   void on_election_timeout();
   void pre_campaign();
-  void campaign(bool transfer);
+  void campaign(bool transfer, NodeId predecessor = kNoNode);
   void count_pre_vote(NodeId node, bool granted);
   void count_vote(NodeId node, bool granted);
   Tally count(Ballots& ballots, NodeId node, bool granted) const;

@@ -115,7 +115,7 @@ void Core::pre_campaign() {
   count_pre_vote(options_->self, true);
 }
 
-void Core::campaign(bool transfer) {
+void Core::campaign(bool transfer, NodeId predecessor) {
   WARREN_ASSERT(role_ != Role::leader && role_ != Role::stopped);
   if (role_ == Role::candidate) WARREN_PROBE("a candidate begins another election");
   role_ = Role::candidate;
@@ -124,6 +124,7 @@ void Core::campaign(bool transfer) {
   hard_.vote = options_->self;
   dirty_ = true;
   election_.reset();
+  election().predecessor = predecessor;
   // With nobody to tell of this term, the vote and the leader's first entry may reach the disc in one write: before that
   // nothing is committed, and should it fail, nobody has heard of a term that this member then uses again.
   if (config().single() && !config_pending() && config().is_voter(options_->self)) return become_leader();
@@ -211,7 +212,7 @@ void Core::on_vote_reply(const Message& m, const VoteReply& reply) {
 void Core::on_timeout_now(const Message& m) {
   if (role_ == Role::leader || !votes_at_all() || now_ < stand_back_until_) return;
   if (leader_ != m.from) return;
-  campaign(true);
+  campaign(true, m.from);
 }
 
 void Core::become_leader() {
@@ -220,10 +221,12 @@ void Core::become_leader() {
   role_ = Role::leader;
   leader_ = options_->self;
   leading_ = std::make_unique<Leading>();
+  const NodeId predecessor = election().predecessor;
   election_.reset();
   staging_.reset();
   lead().since = now_;
   follow_config();
+  if (const auto at = lead().progress.find(predecessor); at != lead().progress.end()) at->second.set_predecessor();
   if (!WARREN_MUTANT(2)) {
     append_own(EntryKind::noop, Slice{});
     lead().noop_index = log_.last_index();

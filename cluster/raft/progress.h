@@ -47,6 +47,9 @@ class Progress {
   std::uint64_t round() const { return round_; }
   std::uint64_t inflight_bytes() const { return inflight_bytes_; }
   std::size_t inflight_count() const { return inflight_.size(); }
+  /// Whether the member has handed its leadership over to this leader.
+  bool is_predecessor() const { return is_predecessor_; }
+  void set_predecessor() { is_predecessor_ = true; }
 
   /// True when entries may be sent now.
   bool may_send(const InflightLimits& limits) const {
@@ -150,6 +153,7 @@ class Progress {
 
   State state_{State::probe};
   bool probe_sent_{false};
+  bool is_predecessor_{false};
   std::uint8_t waited_{0};  ///< heartbeats without news
   Index match_{0};
   std::uint64_t match_round_{0};  ///< in which `match_` was heard of

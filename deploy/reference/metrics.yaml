@@ -117,7 +117,7 @@ meanings:
   warren_confirm_seconds: The time from a publish to its confirm, accurate to 4 ms. A message for queues of several types counts once for each type. MQTT messages with QoS 2 from a persistent session are not counted.
   warren_copy_comparisons_total: Comparisons of a copy on this node with the other copies of its queue. The `result` is `agreed`, `undecided` or `outvoted`.
   warren_failover_seconds: The time for which a queue was unavailable before this node took it over.
-  warren_failovers_total: Queues that this node took over from another leader. The `cause` is `moved` (the former leader runs), `died` (its connection broke), `silent` (it stopped answering) or `stalled` (its disc stalled).
+  warren_failovers_total: Queues that this node took over from another leader. The `cause` is `moved` (the former leader handed over or stopped in order), `died` (its connection broke), `silent` (it stopped answering), `stalled` (its disc stalled) or `deposed` (it ran, but lost its majority).
   warren_held_publishers: Connections that wait for each of up to 100 [held queues](../repair/resources.md#runaway-queues). The `cause` is `disk`, `memory`, `vhost_limit`, `node_alarm` or `outage`.
   warren_link_payload_bytes_total: Bytes sent to all peers. The `purpose` is `replication`, `forwarding`, `delivery`, `missing_bodies`, `metadata` or `heartbeats`.
   warren_link_sent_bytes_total: Bytes sent to the peer. The `carrier` is `grpc` for the metadata, and `direct` for the traffic of queues. Without a direct connection, `grpc` carries both.

@@ -316,7 +316,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
   std::vector<std::uint64_t> member_ids() const override;
   bool is_ending(metadata::QueueUid uid) const override { return queue_deleter_.state(uid) != QueueDeleter::State::open; }
-  void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) override;
+  void leader_changed(const metadata::QueueDef& def, const FormerLeader& former, std::uint64_t to, std::uint64_t term) override;
 
   void when_judged(metadata::QueueUid uid, std::function<void()> done) override { queue_deleter_.when_gone(uid, std::move(done)); }
   void await_letters(metadata::QueueUid uid, QueueDebts::Done done) override { queue_deleter_.debts().wait(uid, std::move(done)); }

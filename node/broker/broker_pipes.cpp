@@ -69,14 +69,9 @@ void Broker::window_opened() {
   flow_.release_publishers();
 }
 
-void Broker::leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) {
-  const Millis dead_for = env_.dead_for_ms(from);
-  const auto sessions = pipes_.heard();
-  const bool session = std::find(sessions.begin(), sessions.end(), from) != sessions.end();
-  const FailoverCause alive = env_.disc_stalls(from) ? FailoverCause::stalled : FailoverCause::moved;
-  const FailoverCause cause = dead_for == 0 ? alive : session ? FailoverCause::silent : FailoverCause::died;
-  Failover failover{env_.wall_ms(), def.vhost, def.name, env_.member_name(from), env_.member_name(to), cause,
-                    std::max(pause, dead_for), term};
+void Broker::leader_changed(const metadata::QueueDef& def, const FormerLeader& former, std::uint64_t to, std::uint64_t term) {
+  Failover failover{env_.wall_ms(), def.vhost, def.name, env_.member_name(former.member), env_.member_name(to), former.cause,
+                    former.pause_ms, term};
   if (to != options_.self) return failovers_.saw(failover);
   failover.to = options_.node_name;
   failovers_.add(failover);

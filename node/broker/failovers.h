@@ -8,21 +8,20 @@
 
 #include "base/clock.h"
 #include "base/durations.h"
+#include "node/queues/view/former_leader.h"
 
 namespace warren::broker {
 
-enum class FailoverCause : std::uint8_t {
-  moved,    ///< the former leader is up, but handed over or lost its majority
-  died,     ///< the former leader's connection broke
-  silent,   ///< its connection stayed open but silent
-  stalled,  ///< its disc stalled, so it handed over
-};
+inline constexpr std::array kFailoverCauses{FailoverCause::moved, FailoverCause::died,
+                                            FailoverCause::silent, FailoverCause::stalled,
+                                            FailoverCause::deposed};
 constexpr const char* failover_cause_name(FailoverCause cause) {
   switch (cause) {
     case FailoverCause::moved: return "moved";
     case FailoverCause::died: return "died";
     case FailoverCause::silent: return "silent";
     case FailoverCause::stalled: return "stalled";
+    case FailoverCause::deposed: return "deposed";
   }
   return "unknown";
 }
@@ -68,8 +67,8 @@ class Failovers {
 
  private:
   std::deque<Recent> recent_;
-  std::array<std::uint64_t, 4> counts_{};
-  std::array<Durations, 4> times_;
+  std::array<std::uint64_t, kFailoverCauses.size()> counts_{};
+  std::array<Durations, kFailoverCauses.size()> times_;
 };
 
 }  // namespace warren::broker

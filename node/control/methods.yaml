@@ -356,7 +356,7 @@ actions:
     result: '{"origin","progress","more"}, and the events that the caller lacks as raw bytes'
   failover_history:
     arguments: '`since` `vhosts[]` `has_timeline` (the asking member has the events already)'
-    result: rows {time (ms), vhost, name, from, to, term, cause (`moved`, `died`, `silent`, `stalled`), unavailable_ms}
+    result: rows {time (ms), vhost, name, from, to, term, cause (`moved`, `died`, `silent`, `stalled`, `deposed`), unavailable_ms}
       from the timeline, the newest first
   check_if_metadata_store_initialized_with_data:
     result: '{"message"} or unavailable'

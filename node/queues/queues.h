@@ -18,6 +18,7 @@
 #include "base/turn/sliced_walk.h"
 #include "base/turn/work_line.h"
 #include "cluster/metadata/types.h"
+#include "node/queues/group/former_leaders.h"
 #include "node/queues/group/group_queue.h"
 #include "node/queues/group/leaderless_queues.h"
 #include "node/queues/group/leaderships.h"
@@ -137,7 +138,7 @@ class Queues final : public QueueHost,
   using Former = std::array<QueueCounters, 3>;
   const Former& former() const { return former_; }
   /// The number of leaderships that this node has taken over.
-  std::uint64_t leads_taken() const { return leads_taken_; }
+  std::uint64_t leads_taken() const { return leaderships_.count_won(); }
 
  private:
   // ---- PeerView
@@ -278,10 +279,8 @@ class Queues final : public QueueHost,
   void ask_who_leads(metadata::QueueUid uid) override;
   WaitingQueues& waiting_queues() override { return waiting_; }
   void waiting_for_leader(std::int64_t bytes) override;
-  void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to,
-                      std::uint64_t term, Millis pause) override {
-    links_.owner.leader_changed(def, from, to, term, pause);
-  }
+  void leader_serves(const metadata::QueueDef& def, const FormerLeader& former,
+                     std::uint64_t member, std::uint64_t term) override;
   void want_ticks(metadata::QueueUid uid) override { proxies_.ticking.insert(uid); }
   void want_tick_soon(metadata::QueueUid uid) override;
   void leader_lost(metadata::QueueUid uid) override { leaderless_.add(uid); }
@@ -360,11 +359,11 @@ class Queues final : public QueueHost,
   };
   Unsent unsent_;
   Leaderships leaderships_{*this, links_.work, links_.self, links_.options};
+  FormerLeaders former_leaders_{links_.cluster, links_.clock};
   LeadNews lead_news_;
   bool watched_{false};
   std::vector<metadata::QueueUid> changed_;
   Former former_{};
-  std::uint64_t leads_taken_{0};
   Timers timers_;
   SlicedWalk<Served> trim_walk_;
   QueuePumps pumps_;

@@ -67,6 +67,7 @@ void Queues::keep_or_drop_copy(const metadata::QueueDef& def) {
 void Queues::drop_group(const metadata::QueueDef& def) {
   early_leaders_.erase(def.uid);
   leaderships_.deleted(def.uid);
+  former_leaders_.forget(def.uid);
   const auto found = groups_.extract(def.uid);
   if (found.empty()) return;
   if (found.mapped()->on_deleted())
@@ -83,7 +84,6 @@ void Queues::won(metadata::QueueUid uid, std::uint64_t term) {
   deposed(uid);
   if (faults_.own().contains(uid)) return faults_.on_leadership(uid, term);
   leaderships_.won(uid, term);
-  ++leads_taken_;
   on_leads(links_.self, uid, term);
 }
 
@@ -91,6 +91,7 @@ void Queues::deposed(metadata::QueueUid uid) {
   // The queue's log is destroyed after this call, which may unblock publishers.
   links_.owner.want_turn();
   leaderships_.lost(uid);
+  former_leaders_.forget(uid);
   links_.owner.left(uid);
   faults_.on_leadership(uid, 0);
   const auto found = served_.extract(uid);
@@ -120,6 +121,7 @@ std::shared_ptr<ServedQueue> Queues::make_led_queue(metadata::QueueUid uid, std:
   if (group == groups_.end() || faults_.own().contains(uid)) return nullptr;
   const auto led = links_.stores.lead_log(uid, term);
   if (!led) return nullptr;
+  if (led->is_inherited) former_leaders_.note_inherited(uid);
   if (led->ledger)
     leaderships_.void_disputed(uid, {led->disputed, led->ledger->recorded().next}, holdings);
   const metadata::SharedQueueDef& def = group->second->kept_def();
@@ -180,6 +182,8 @@ void Queues::tell_serves(pipe::MemberId member, metadata::QueueUid uid, std::uin
 
 void Queues::on_attach(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term,
                        Attachment attachment) {
+  if (term != 0 && leaderships_.term(uid) == term && leader_of(uid) != links_.self)
+    former_leaders_.hear(uid, member, attachment.former);
   if (term != 0) return leaderships_.on_attach(member, uid, term, std::move(attachment));
   if (const auto queue = served(uid); queue && !queue->def().moves())
     apply_report(*queue, member, std::move(attachment));
@@ -187,6 +191,7 @@ void Queues::on_attach(pipe::MemberId member, metadata::QueueUid uid, std::uint6
 
 void Queues::on_session_lost(pipe::MemberId member) {
   contacts_.note_session_lost(member);
+  former_leaders_.on_session_lost(member);
   leaderships_.on_session_lost(member);
   faults_.on_session_lost(member);
   lost_sessions_.emplace_back(member, 0);
@@ -195,6 +200,7 @@ void Queues::on_session_lost(pipe::MemberId member) {
 /// The queues are notified in batches, because there may be many.
 void Queues::tick_leaderships() {
   contacts_.note_silences(cluster());
+  former_leaders_.watch(links_.pipes.heard());
   constexpr int kAtOnce = 2'000;
   leaderships_.tick();
   if (leaderless_.note_members(heard(), steady_ms())) links_.owner.reachable_changed();
@@ -338,6 +344,8 @@ void Queues::on_leads(pipe::MemberId member, metadata::QueueUid uid, std::uint64
       way.queue = route = std::make_shared<StreamRoute>(stream_routes_, way.remote, term);
     attachment = found->second->on_leads(member, term, way);
     if (route && attachment) route->inherit(attachment->holdings);
+    if (attachment && has_lasting_transfers())
+      attachment->former = former_leaders_.explain(found->second->former_leader());
   }
   if (attachment) attach(member, uid, term, std::move(*attachment));
 }
@@ -346,6 +354,14 @@ void Queues::on_serves(pipe::MemberId member, metadata::QueueUid uid, std::uint6
   const auto found = groups_.find(uid);
   if (found != groups_.end())
     found->second->on_serves(member, term, member == links_.self ? served(uid) : nullptr);
+}
+
+void Queues::leader_serves(const metadata::QueueDef& def, const FormerLeader& former,
+                           std::uint64_t member, std::uint64_t term) {
+  const FormerLeader replaced =
+      member == links_.self ? former_leaders_.conclude(def, former) : former;
+  if (replaced.member != 0 && replaced.member != member)
+    links_.owner.leader_changed(def, replaced, member, term);
 }
 
 std::uint64_t Queues::leader_of(metadata::QueueUid uid) const {

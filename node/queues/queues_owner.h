@@ -71,9 +71,9 @@ class QueuesOwner {
   /// Another member leads the queue from now on, and decides whether it is unused.
   virtual void left(metadata::QueueUid uid) = 0;
   virtual std::vector<std::uint64_t> member_ids() const = 0;
-  /// Member `to` serves the queue from `term` on, `pause` after this node lost contact with `from`.
-  virtual void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to,
-                              std::uint64_t term, Millis pause) = 0;
+  /// Member `to` serves the queue from `term` on. Only that member knows the cause.
+  virtual void leader_changed(const metadata::QueueDef& def, const FormerLeader& former,
+                              std::uint64_t to, std::uint64_t term) = 0;
   /// Some queue has become reachable or unreachable.
   virtual void reachable_changed() = 0;
 };

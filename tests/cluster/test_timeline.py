@@ -73,6 +73,47 @@ def test_events_are_recorded_without_a_majority_and_survive_a_power_failure(bed)
         until(lambda: events(bed, asked)[:len(before)] == before, f"{asked} has the earlier events")
 
 
+def leaders(bed, asked):
+    return {row["name"]: row["leader"] for row in bed.rows(asked, "list_queues", "name", "leader")}
+
+
+@case(weight=20, **OURS)
+def test_every_change_of_leader_after_a_lost_majority_has_its_event_and_its_cause(bed):
+    for number in range(18):
+        queue_at(bed, ALL[number % 3], f"q{number}", 1, {"x-queue-type": "quorum"})
+    bed.await_complete(*ALL)
+    bed.await_leaders(*ALL)
+    before = leaders(bed, "n1")
+    since = now()
+    for host in ("n2", "n3"):
+        bed[host].pause()  # Neither may take a queue over from the other.
+    for host in ("n2", "n3"):
+        bed[host].kill()
+    until(lambda: "majority_lost" in kinds(bed, "n1", "--since", since), "the loss of the majority")
+    bed.start("n2", "n3")
+    bed.await_leaders(*ALL)
+
+    def changes():
+        return get(bed, "n1", f"failovers?since={since}")[::-1]
+
+    until(lambda: before | {row["name"]: row["to"] for row in changes()} == leaders(bed, "n1"),
+          "an event for each new leader", last=changes)
+    first = {row["name"]: row for row in reversed(changes())}
+    check(first, "no queue has changed its leader")
+    for name, row in first.items():
+        eq((row["from"], row["cause"]), (before[name], "deposed" if before[name] == "rabbit@n1" else "died"))
+
+
+@case(2, weight=10, **OURS)
+def test_an_orderly_stop_just_after_declarations_is_no_death(bed):
+    for number in range(8):
+        queue_at(bed, "n2", f"q{number}", 1, {"x-queue-type": "quorum"})
+    until(lambda: all(len(row.get("online", ())) == 2 for row in get(bed, "n1", "queues")), "the copies")
+    bed.ctl("n2", "stop_app")
+    until(lambda: len(bed.rows("n1", "failover_history")) >= 8, "the changes of leader")
+    eq({row["cause"] for row in bed.rows("n1", "failover_history")}, {"moved"})
+
+
 @case(weight=15, steady=False, **OURS)
 def test_a_frozen_node_is_silent_and_an_orderly_stop_is_no_loss(bed):
     since = now()

@@ -21,9 +21,8 @@ await test("Failovers has only the queues of the chosen virtual host, and finds 
   await row("south-jobs").first().waitFor();
   await page.getByRole("banner").getByLabel("Virtual host").selectOption("north");
   await row("south-jobs").first().waitFor({ state: "detached" });
-  const words = /handed over on purpose|the node died/;
-  const cause = await row("north-jobs").first().getByText(words).innerText();
-  await page.getByRole("searchbox").fill(cause.toUpperCase());
+  await row("north-jobs").first().getByText("handed over on purpose").waitFor();
+  await page.getByRole("searchbox").fill("ON PURPOSE");
   await row("north-jobs").first().waitFor();
   assert.equal(await row("south-jobs").count(), 0);
 });

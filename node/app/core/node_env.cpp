@@ -18,6 +18,15 @@ bool NodeEnv::disc_stalls(std::uint64_t member) const {
   return stalls && stalls(member);
 }
 
+bool NodeEnv::is_stopping(std::uint64_t member) const {
+  return core_.group().standings().of(member).has(membership::Reason::stopping);
+}
+
+bool NodeEnv::rests(std::uint64_t member) const {
+  return is_stopping(member) ||
+         core_.group().standings().of(member).has(membership::Reason::maintenance);
+}
+
 std::string NodeEnv::member_name(std::uint64_t member) const {
   const auto* found = core_.broker().catalogue().find_member(member);
   return found == nullptr ? std::string() : found->name;

@@ -19,6 +19,8 @@ class NodeEnv final : public broker::BrokerEnv {
   // ---- broker::ClusterView
   Millis dead_for_ms(std::uint64_t member) const override;
   bool disc_stalls(std::uint64_t member) const override;
+  bool is_stopping(std::uint64_t member) const override;
+  bool rests(std::uint64_t member) const override;
   std::string member_name(std::uint64_t member) const override;
   std::uint64_t used_elsewhere(std::string_view kind, std::string_view name) const override;
   bool lacks_majority() const override;

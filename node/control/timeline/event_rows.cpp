@@ -49,6 +49,8 @@ constexpr auto kEventSentences = std::to_array<EventSentence>({
     {"failover", "died", "{to} took {queue} over after {pause}, because {from} went down"},
     {"failover", "stalled",
      "{to} took {queue} over after {pause}, because the disc of {from} stalled"},
+    {"failover", "deposed",
+     "{to} took {queue} over after {pause}, because {from} had lost its majority"},
     {"failover", "", "{to} took {queue} over after {pause}, because {from} fell silent"},
     {"leader_moved", "", "{from} handed {queue} over to {to}, with a pause of {pause}"},
     {"copy_added", "", "{to} gets a copy of {queue}"},

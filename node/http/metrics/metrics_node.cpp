@@ -393,9 +393,6 @@ void put_all_sums(MetricsText& text, server::Node& node) {
 
 namespace {
 
-constexpr std::array kCauses{broker::FailoverCause::moved, broker::FailoverCause::died,
-                             broker::FailoverCause::silent, broker::FailoverCause::stalled};
-
 /// What members know of each other.
 void put_peers(MetricsText& text, server::Node& node, const server::NodeTotals& last) {
   const auto* group = node.app()->group();
@@ -450,11 +447,11 @@ void put_own(MetricsText& text, server::Node& node) {
            number(node.log().lost()));
   text.family("warren_failovers_total", counter,
               "Queues that this node took over from another leader, by cause");
-  for (const auto cause : kCauses)
+  for (const auto cause : broker::kFailoverCauses)
     text.series(labels({{"cause", failover_cause_name(cause)}}),
                 number(broker.failovers().count(cause)));
   text.family("warren_failover_seconds", histogram, "Time for which those queues were unavailable");
-  for (const auto cause : kCauses)
+  for (const auto cause : broker::kFailoverCauses)
     text.durations(labels({{"cause", failover_cause_name(cause)}}),
                    broker.failovers().times(cause));
   put_peers(text, node, last);

@@ -28,6 +28,7 @@ const WORDS: Record<string, string> = {
   died: "died",
   silent: "fell silent",
   stalled: "had a stalled disc",
+  deposed: "lost its majority",
   moved: "handed over",
 };
 

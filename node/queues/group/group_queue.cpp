@@ -63,11 +63,13 @@ std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64
 void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term, const std::shared_ptr<QueueEndpoint>& queue) {
   if (deleted_ || member != leader_ || term != term_ || !attached_ || serving_) return;
   if (queue) way_.queue = queue;
+  const FormerLeader former = former_leader();
   serving_ = true;
   host_.leader_found(def_->uid, host_.steady_ms() - since_);
   leave_line();
-  if (const auto from = std::exchange(served_by_, member); from != 0 && from != member)
-    host_.leader_changed(*def_, from, member, term, host_.steady_ms() - since_);
+  served_by_ = member;
+  served_term_ = term;
+  host_.leader_serves(*def_, former, member, term);
   since_ = host_.steady_ms();  // while it is served: since when
   if (std::exchange(given_up_, false)) host_.reachable_changed();
   const std::uint64_t epoch = ++epoch_;

@@ -31,8 +31,8 @@ class GroupQueueHost : public ProxyHost {
   virtual WaitingQueues& waiting_queues() = 0;
   /// So many bytes more, or fewer, wait for a leader or for their turn.
   virtual void waiting_for_leader(std::int64_t bytes) = 0;
-  /// The queue is served by `to` since `term`, `pause` after this node lost `from`.
-  virtual void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) = 0;
+  /// The queue is served by `member` since `term`. `former` is GroupQueue::former_leader() of the moment before.
+  virtual void leader_serves(const metadata::QueueDef& def, const FormerLeader& former, std::uint64_t member, std::uint64_t term) = 0;
   /// Calls GroupQueue::tick() with the next turn.
   virtual void want_tick_soon(metadata::QueueUid uid) = 0;
   /// The queue is not served from now on.
@@ -84,6 +84,8 @@ class GroupQueue final : public QueueProxy, private Publisher {
     return serving_ && way_.remote ? static_cast<std::uint64_t>(outbox_.bytes) : 0;
   }
   Millis leaderless_ms() const { return serving_ ? 0 : host_.steady_ms() - since_; }
+  /// The member that has last served this node, without the cause of its fall.
+  FormerLeader former_leader() const { return {.member = served_by_, .term = served_term_, .pause_ms = leaderless_ms()}; }
 
   // ---- QueueEndpoint
   bool reachable() const override { return !given_up_ || (!is_out_of_service_ && !host_.is_overdue(def_->uid, since_)); }
@@ -146,7 +148,7 @@ class GroupQueue final : public QueueProxy, private Publisher {
   Sending* sending_from(std::uint64_t sequence);
 
   GroupQueueHost& host_;
-  std::uint64_t served_by_{0};  ///< last
+  std::uint64_t served_by_{0}, served_term_{0};  ///< last
   bool out_of_touch_{false};  ///< the leader served, and its session has ended
   bool given_up_{false};
   bool sending_again_{false};

@@ -43,6 +43,7 @@ void apply_report(ServedQueue& queue, pipe::MemberId member, Attachment report) 
 }
 
 void Leaderships::won(metadata::QueueUid uid, std::uint64_t term) {
+  ++count_won_;
   Led& led = led_[uid];
   led = {};
   led.term = term;

@@ -65,6 +65,7 @@ class Leaderships {
   std::vector<std::pair<metadata::QueueUid, std::uint64_t>> led(metadata::QueueUid behind, std::size_t most) const;
   /// 0 = not led here.
   std::uint64_t term(metadata::QueueUid uid) const;
+  std::uint64_t count_won() const { return count_won_; }
 
  private:
   struct Led {
@@ -91,6 +92,7 @@ class Leaderships {
   std::map<pipe::MemberId, Millis> attached_at_;  ///< when each member last attached to any queue
   std::set<metadata::QueueUid> unserved_;  ///< of led_, and perhaps a few that are served by now
   std::set<metadata::QueueUid> taken_over_;  ///< the same, while a take-over or a late attachment needs further steps
+  std::uint64_t count_won_{0};
   bool is_in_line_{false};
 };
 

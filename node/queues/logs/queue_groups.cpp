@@ -188,12 +188,17 @@ std::optional<broker::QueueStores::LedLog> QueueGroups::lead_log(metadata::Queue
   const raft::Index last = core->log().last_index();
   found->second.log = std::make_unique<Log>(*this, uid, term, last);
   confirms_->lead(uid);
+  const bool is_inherited = std::ranges::any_of(core->config().members(), [core](raft::NodeId node) {
+    const raft::Progress* progress = core->progress(node);
+    return progress != nullptr && progress->is_predecessor();
+  });
   const auto* def = owner_->catalogue().find_queue(uid);
   if (def != nullptr && def->type == metadata::QueueType::stream)
-    return broker::QueueStores::LedLog{found->second.log.get(), nullptr,
-                                       found->second.machine->stream()};
+    return broker::QueueStores::LedLog{.log = found->second.log.get(), .ledger = nullptr,
+                                       .stream = found->second.machine->stream(), .is_inherited = is_inherited};
   broker::QueueStores::LedLog led{found->second.log.get(),
                                   found->second.machine->queue().lead(term, last)};
+  led.is_inherited = is_inherited;
   if (const auto disputed = disputed_.extract(uid)) led.disputed = disputed.mapped();
   return led;
 }

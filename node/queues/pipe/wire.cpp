@@ -108,7 +108,7 @@ std::vector<Holding> take_holdings(In& in) {
   return out;
 }
 
-constexpr std::uint8_t kReportHasAges = 8;
+constexpr std::uint8_t kReportHasAges = 8, kReportHasFormerLeader = 16;
 
 void put_report(Out& out, const Attachment& report) {
   const bool has_ages = std::ranges::any_of(report.holdings, [](const Holding& holding) { return holding.age_ms != 0; });
@@ -118,13 +118,18 @@ void put_report(Out& out, const Attachment& report) {
   out.num(subscribers.count);
   out.num(subscribers.again);
   out.u8(static_cast<std::uint8_t>((subscribers.ever ? 1 : 0) | (subscribers.is_draining ? 2 : 0) | (report.reports_consumers ? 0 : 4) |
-                                   (has_ages ? kReportHasAges : 0)));
+                                   (has_ages ? kReportHasAges : 0) | (report.former.member != 0 ? kReportHasFormerLeader : 0)));
   put_holdings(out, report.holdings);
   for (const Holding& holding : report.holdings) {
     out.num(holding.counts + 1U);  // kUnknownCounts becomes 0, which takes one byte.
     out.num(static_cast<std::uint64_t>(holding.claim));
     if (has_ages) out.num(holding.age_ms);
   }
+  if (report.former.member == 0) return;
+  out.num(report.former.member);
+  out.num(report.former.term);
+  out.num(static_cast<std::uint64_t>(report.former.cause));
+  out.num(static_cast<std::uint64_t>(std::clamp<Millis>(report.former.pause_ms, 0, UINT32_MAX)));
 }
 
 Attachment take_report(In& in) {
@@ -145,6 +150,11 @@ Attachment take_report(In& in) {
     if ((flags & kReportHasAges) != 0) holding.age_ms = static_cast<std::uint32_t>(in.num(UINT32_MAX));
     if (holding.is_settled() != (holding.holder == kNodeHolder)) in.fail();
   }
+  if ((flags & kReportHasFormerLeader) == 0) return report;
+  report.former.member = in.num();
+  report.former.term = in.num();
+  report.former.cause = static_cast<FailoverCause>(in.num(static_cast<std::uint64_t>(FailoverCause::deposed)));
+  report.former.pause_ms = static_cast<Millis>(in.num(UINT32_MAX));
   return report;
 }
 

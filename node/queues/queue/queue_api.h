@@ -15,6 +15,7 @@
 #include "node/queues/queue/queue_settings.h"
 #include "node/queues/queue/requests/pending_request.h"
 #include "node/queues/view/cluster_view.h"
+#include "node/queues/view/former_leader.h"
 
 #include <array>
 #include <bit>
@@ -206,6 +207,7 @@ struct Attachment {
   std::vector<Holding> holdings;
   Subscribers subscribers{};
   bool reports_consumers{true};  ///< false: only `first` has a meaning
+  FormerLeader former{};         ///< needs the feature flag lasting_transfers
 };
 
 /// Of a look at a message that stays where it is. Reading: its bytes are on their way; ask again.

@@ -45,6 +45,7 @@ class QueueStores {
     /// Set if the replica continued alone. A lost replica may have given the positions from here on
     /// to other messages.
     Position disputed{~Position{0}};
+    bool is_inherited{false};  ///< the former leader has handed the group over to this node
   };
   /// Returns nothing if this member no longer leads in `term`. The log lives until deposed() or
   /// drop_copy().

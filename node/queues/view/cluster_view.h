@@ -23,6 +23,10 @@ class ClusterView {
   bool suspects(std::uint64_t member) const { return dead_for_ms(member) != 0; }
   /// Whether the member's last report said that its disc stalls.
   virtual bool disc_stalls(std::uint64_t member) const = 0;
+  /// Whether the member's last report said that it stops in order.
+  virtual bool is_stopping(std::uint64_t /*member*/) const { return false; }
+  /// Whether that report said that it stops or is in maintenance.
+  virtual bool rests(std::uint64_t /*member*/) const { return false; }
   /// Empty if the member is not known.
   virtual std::string member_name(std::uint64_t member) const = 0;
   /// The other nodes' use of a limit: the connections of "vhosts" or "users", or the "channels" of

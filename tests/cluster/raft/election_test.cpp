@@ -151,6 +151,8 @@ TEST(ElectionTest, LeadershipIsHandedOverWithoutATimeout) {  // 3.10
   lab.settle();
   EXPECT_EQ(lab.core(3).role(), Role::leader);
   EXPECT_EQ(lab.core(1).role(), Role::follower);
+  EXPECT_TRUE(lab.core(3).progress(NodeId(1))->is_predecessor());
+  EXPECT_FALSE(lab.core(3).progress(NodeId(2))->is_predecessor());
 }
 
 TEST(ElectionTest, ALeaderHandsOverWhenItsProposalsAreCommitted) {

@@ -11,6 +11,7 @@ const CAUSES: Record<string, string> = {
   died: "the node died",
   silent: "the node fell silent",
   stalled: "its disc stood still",
+  deposed: "the node lost its majority",
   moved: "handed over on purpose",
 };
 
