@@ -112,8 +112,8 @@ class Node final : public transport::Handler {
   std::shared_ptr<Sampler> sampler;              ///< while a plugin shows rates; else null
   std::shared_ptr<MigrationService> migration;   ///< set before run()
   std::shared_ptr<StandbyService> standby;       ///< set before run()
-  std::unique_ptr<WarningWatch> warnings;        ///< made by run(), before any call
-  std::shared_ptr<TimelineService> timeline;     ///< made by run(), before any call
+  std::unique_ptr<WarningWatch> warnings;        ///< exists before any call
+  std::shared_ptr<TimelineService> timeline;     ///< exists before any call
   /// `done` gets the result of App::given_up().
   void stop_app(std::function<void(const std::string& given_up)> done);
   /// Ends the process in good order. `may_be_awaited` says that a tool may ask for the result with
