@@ -36,6 +36,9 @@ class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
     for (const std::string& pattern : {vhosts_, names_})
       if (auto valid = access::check_pattern(pattern); !valid)
         return call_.sink->fail(valid.error());
+    if (call_.broker().env().lacks_majority())
+      return call_.sink->fail(Errc::unavailable,
+                              "no leader was moved, because this node reaches no majority");
     walk(&Rebalancing::note_leader, &Rebalancing::plan);
   }
 
@@ -82,7 +85,10 @@ class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
 
   void note_leader(const metadata::QueueDef& def) {
     const std::uint64_t leader = call_.broker().queues().leader_of(def.uid);
-    if (leader == 0) return;
+    if (leader == 0) {
+      if (def.moves()) ++leaderless_;
+      return;
+    }
     const bool has_one_vote = def.type == metadata::QueueType::classic && def.replicas.size() == 2;
     survey_.queues.push_back({.uid = def.uid,
                               .leader = leader,
@@ -107,6 +113,7 @@ class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
 
   void count_leader(const metadata::QueueDef& def) {
     const std::uint64_t leader = call_.broker().queues().leader_of(def.uid);
+    if (leader == 0 && def.moves()) return;
     const auto* member = call_.broker().catalogue().find_member(leader != 0 ? leader : def.home);
     Leaders& there = table_[member == nullptr ? call_.node.settings().node_name : member->name];
     ++(def.type == metadata::QueueType::quorum   ? there.quorum
@@ -120,12 +127,17 @@ class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
                        {"Number of quorum queues", count.quorum},
                        {"Number of replicated classic queues", count.classic},
                        {"Number of streams", count.streams}});
-    boost::json::object result;
+    boost::json::array warnings;
+    if (leaderless_ != 0)
+      warnings.emplace_back(
+          fmt::format("{} queues were left out, because they have no leader.", leaderless_));
     if (failed_ != 0)
-      result["warnings"].emplace_array().emplace_back(
+      warnings.emplace_back(
           fmt::format("The leaders of {} queues did not move, because other copies are behind or "
                       "out of reach. Repeat the command when they have caught up.",
                       failed_));
+    boost::json::object result;
+    if (!warnings.empty()) result["warnings"] = std::move(warnings);
     call_.sink->done(result);
   }
 
@@ -135,7 +147,7 @@ class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
   access::Patterns patterns_;
   placement::Survey survey_;
   std::map<std::string, Leaders> table_;
-  std::size_t failed_{0};
+  std::size_t failed_{0}, leaderless_{0};
 };
 
 void rebalance(AdminCall& call) {
@@ -154,6 +166,7 @@ void post_upgrade(AdminCall& call) { std::make_shared<Rebalancing>(call, "all", 
 void add_rebalance_methods(AdminTable& table) {
   table["rebalance"] = {Needs::app, rebalance};
   table["post_upgrade"] = {Needs::app, post_upgrade};
+  for (const char* method : {"rebalance", "post_upgrade"}) table[method].awaits = Awaits::leaders;
 }
 
 }  // namespace warren::server

@@ -144,7 +144,11 @@ void delete_copy(const CallRef& call) { change_copies(call, "delete_member"); }
 void move_leader(const CallRef& call) { change_copies(call, "transfer_leadership"); }
 
 void rebalance_queues(const CallRef& call) {
-  call->run("rebalance", {{"type", "all"}, {"vhost_pattern", ".*"}, {"queue_pattern", ".*"}}, [call] { call->no_content(); });
+  call->attempt("rebalance", {{"type", "all"}}, [call](const Call::Outcome& outcome) {
+    if (outcome.error) return call->fail(*outcome.error);
+    const json::array& warnings = array_in(outcome.result.as_object(), "warnings");
+    warnings.empty() ? call->no_content() : call->fail(503, "unavailable", std::string(warnings.front().as_string()));
+  });
 }
 
 // ---- exchanges ----------------------------------------------------------------------------------
