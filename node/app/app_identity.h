@@ -18,6 +18,7 @@
 #include "cluster/metadata/catalogue.h"
 #include "cluster/raft/types.h"
 #include "node/config/protection_settings.h"
+#include "node/queues/view/cluster_view.h"
 
 namespace warren::replica {
 class Transport;
@@ -68,6 +69,8 @@ struct AppIdentity {
   config::ProtectionSettings protection;  ///< trusted peers and refused operations
   /// Returns how much of a cluster-wide limit the other nodes use (connection_counts.h).
   std::function<std::uint64_t(std::string_view kind, std::string_view name)> used_elsewhere;
+  /// Does the work of ClusterView::estimate_queue. If it is empty, the counts are unknown.
+  std::function<void(metadata::QueueUid, const broker::ClusterView::OnEstimate&)> estimate_queue;
   /// Returns the host and the port that a member advertises for a listener; the port 0 for none.
   std::function<std::pair<std::string, std::uint16_t>(std::uint64_t member,
                                                       std::string_view listener)>

@@ -66,6 +66,13 @@ bool takes_purge_id(const Broker& broker, const metadata::QueueDef& def) {
   return broker.catalogue().members().size() != 1 && (def.moves() || !def.durable);
 }
 
+AuditLine with_messages(AuditLine line, const Figure& messages) {
+  if (const auto count = messages.value())
+    line.add_number("messages", static_cast<std::int64_t>(*count));
+  if (!messages.is_exact()) line.add("counts", messages.certainty());
+  return line;
+}
+
 void delete_and_audit(Broker& broker, const Actor& actor,
                       const std::shared_ptr<QueueEndpoint>& queue, const DeleteIf& condition,
                       QueueDeleter::Done done) {
@@ -76,9 +83,7 @@ void delete_and_audit(Broker& broker, const Actor& actor,
       queue, condition,
       [&log = broker.log(), actor, line, ticket, done = std::move(done)](const QueueDeletion& end) {
         if (end.refused == QueueError::none && end.result)
-          AuditLine(line)
-              .add_number("messages", static_cast<std::int64_t>(end.messages))
-              .write(log, actor);
+          with_messages(line, end.messages).write(log, actor);
         else if (end.refused == QueueError::none)
           line.write_failed(log, actor, end.result.error().code);
         done(end);

@@ -323,7 +323,7 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
 }
 
 void Topology::delete_queue(const std::string& name, const DeleteIf& condition,
-                            const Done<std::uint64_t>& done, Operation operation) {
+                            const Done<Figure>& done, Operation operation) {
   if (!begin(RequestKind::queue_deletion, operation, done)) return;
   if (auto serves = check_primary(caller_.broker().catalogue()); !serves)
     return done(serves.error());
@@ -355,7 +355,7 @@ void Topology::delete_queue(const std::string& name, const DeleteIf& condition,
     if (end.refused != QueueError::none)
       return repeat_if_safe(caller_.error_of(end.refused, queue->def()), operation, done, again);
     if (!end.result) return repeat_if_safe(end.result.error(), operation, done, again);
-    done(std::uint64_t{end.messages});
+    done(end.messages);
   };
   delete_queue_as(caller_.broker(), actor_for(operation), queue, condition, std::move(ended));
 }

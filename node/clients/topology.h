@@ -53,8 +53,8 @@ class Topology final {
   void delete_exchange(const std::string& name, bool if_unused, const Done<>& done,
                        Operation operation = {});
   /// Both functions report the number of messages that were removed.
-  void delete_queue(const std::string& name, const DeleteIf& condition,
-                    const Done<std::uint64_t>& done, Operation operation = {});
+  void delete_queue(const std::string& name, const DeleteIf& condition, const Done<Figure>& done,
+                    Operation operation = {});
   void purge(const std::string& name, const Done<std::uint64_t>& done, Operation operation = {});
 
  private:

@@ -246,12 +246,13 @@ void list_vhosts(AdminCall& call) {
           metadata::parse_queue_type(call.broker().options().default_queue_type).value_or(metadata::QueueType::classic));
     if (!queue_type.empty()) facts["default_queue_type"] = queue_type;
     if (def.protected_from_deletion) facts["protected_from_deletion"] = true;
-    call.sink->row({{"name", name}, {"description", def.description}, {"tags", strings_json(def.tags)},
+    json::object row{{"name", name}, {"description", def.description}, {"tags", strings_json(def.tags)},
                     {"default_queue_type", queue_type.empty() ? "undefined" : queue_type},
                     {"protected_from_deletion", def.protected_from_deletion}, {"tracing", def.tracing},
-                    {"stored_bytes", call.broker().alarms().holds().stored_bytes(name)},
                     {"cluster_state", json::object{{node, "running"}}},
-                    {"metadata", std::move(facts)}});
+                    {"metadata", std::move(facts)}};
+    put_figure(row, "stored_bytes", broker::stored_bytes_of(call.broker(), name));
+    call.sink->row(row);
   }
   done(call);
 }
@@ -387,9 +388,12 @@ void list_vhost_limits(AdminCall& call) {
 }
 
 void list_quotas(AdminCall& call) {
-  for (const broker::LimitUsage& one : broker::limit_usage(call.broker()))
-    call.sink->row({{"scope", one.scope_name()}, {"name", one.name}, {"limit", one.limit},
-                    {"value", one.value}, {"used", one.used}, {"waiting_publishers", one.waiting}});
+  for (const broker::LimitUsage& one : broker::limit_usage(call.broker())) {
+    json::object row{{"scope", one.scope_name()}, {"name", one.name}, {"limit", one.limit}, {"value", one.value}};
+    put_figure(row, "used", one.used);
+    row["waiting_publishers"] = one.waiting;
+    call.sink->row(row);
+  }
   done(call);
 }
 

@@ -183,6 +183,12 @@ void pause_queue(AdminCall& call) {
   });
 }
 
+json::object deletion_result(const broker::Figure& messages) {
+  json::object result;
+  put_figure(result, "messages", messages);
+  return result;
+}
+
 void delete_queue(AdminCall& call) {
   const std::string name = call.text("name");
   auto queue = call.broker().endpoint(call.vhost(), name);
@@ -197,13 +203,11 @@ void delete_queue(AdminCall& call) {
                                    {debts.deletion_of(*def, debts.may_remain(*def))},
                                    [sink = call.sink](const Result<void>& result) {
                                      if (!result) return sink->fail(result.error());
-                                     sink->done(json::object{{"messages", nullptr}});
+                                     sink->done(deletion_result(broker::Figure::unknown()));
                                    });
-  const bool can_count = condition.any() || queue->reachable();
   broker::delete_queue_as(
       call.broker(), call.sink->caller().for_events(), queue, condition,
-      [sink = call.sink, &broker = call.broker(), queue,
-       can_count](const broker::QueueDeletion& end) {
+      [sink = call.sink, &broker = call.broker(), queue](const broker::QueueDeletion& end) {
         const auto& def = queue->def();
         switch (end.refused) {
           case broker::QueueError::none: break;
@@ -220,8 +224,7 @@ void delete_queue(AdminCall& call) {
           default: return sink->fail(Errc::unavailable, broker.home_down_text(def));
         }
         if (!end.result) return sink->fail(end.result.error());
-        if (!can_count && end.messages == 0) return sink->done(json::object{{"messages", nullptr}});
-        sink->done(json::object{{"messages", end.messages}});
+        sink->done(deletion_result(end.messages));
       });
 }
 

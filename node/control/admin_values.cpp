@@ -71,6 +71,11 @@ json::array strings_json(const std::vector<std::string>& items) {
   return json::array(items.begin(), items.end());
 }
 
+void put_figure(json::object& row, std::string_view key, const broker::Figure& figure) {
+  row[key] = figure.is_known() ? json::value(*figure.value()) : json::value(nullptr);
+  if (!figure.is_exact()) row["counts"] = figure.certainty();
+}
+
 std::string pid_text(const Node& node, std::uint64_t local) {
   return "<" + node.settings().node_name + "." + std::to_string(node.started_wall_ms() / 1000) + "." +
          std::to_string(local) + ".0>";

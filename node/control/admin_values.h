@@ -20,6 +20,8 @@ boost::json::array table_json(const FieldTable& table);
 /// An event as one object: its key as `event`, then its data; lists without the types of their items.
 boost::json::object event_json(std::string_view key, const FieldTable& data);
 boost::json::array strings_json(const std::vector<std::string>& items);
+/// An unknown figure is null. The field `counts` marks one that is not exact.
+void put_figure(boost::json::object& row, std::string_view key, const broker::Figure& figure);
 
 /// "<node.incarnation.local.0>", the shape of a process id.
 std::string pid_text(const Node& node, std::uint64_t local);

@@ -70,7 +70,7 @@ listings:
     result: user tags[]
   list_vhosts:
     result: name description tags[] default_queue_type protected_from_deletion tracing stored_bytes cluster_state(object
-      node→state) metadata(object)
+      node→state) metadata(object) counts(only if `stored_bytes` is `estimated` or `unknown`)
   list_permissions:
     result: user configure write read
   list_user_permissions:
@@ -94,7 +94,7 @@ listings:
     arguments: '`username`, or `global`: true'
     result: user limits(object)
   list_quotas:
-    result: scope name limit value used waiting_publishers
+    result: scope name limit value used waiting_publishers counts(only if `used` is `estimated` or `unknown`)
   list_vhost_limits:
     arguments: '`global`'
     result: vhost limits(object)
@@ -192,7 +192,7 @@ actions:
     result: '{node, age_ms, error, command, advice} of the last declaration of that queue that this node refused, or {}'
   delete_queue:
     arguments: '`name` `if_empty` `if_unused` `force`'
-    result: '{"messages": n}, or null for n if the queue could not be reached'
+    result: '{"messages": n}; if no leader answered also "counts": `estimated`, or `unknown` with null for n'
   close_connection:
     arguments: '`pid` `reason`'
     result: '- ; missing: -'
@@ -450,7 +450,7 @@ actions:
   rebalance:
     arguments: '`type` `vhost_pattern` `queue_pattern`'
     result: rows {"Node name","Number of quorum queues","Number of replicated classic queues","Number of streams"};
-      {"warnings"} if some leaders did not move
+      {"warnings"} if some leaders did not move or are missing; unavailable without a majority
   transfer_leadership:
     arguments: '`name` `node`'
     result: '- when that copy leads; to a node that asks, at once'
@@ -703,7 +703,7 @@ members:
       and "leaders" as in `list_nodes`
   member_copy_counts:
     arguments: '`uids[]`'
-    result: rows {uid, applied, messages, bytes, consuming_nodes} of this node's copies
+    result: rows {uid, applied, messages, bytes, stored, consumers} of this node's copies and clients
   balancing_report:
     arguments: see `cluster/balancing/messages.h`
     result: see the same file; it is answered only while the queues run

@@ -184,6 +184,11 @@ class ConsumerMerger final : public RowMerger {
   using RowMerger::RowMerger;
 
   std::vector<MemberQuestion> questions(MemberQuestion to_all) override {
+    const metadata::QueueDef* def =
+        call_.broker().catalogue().find_queue(call_.vhost(), call_.text("name"));
+    // Each node lists its own consumers of a queue without a leader.
+    if (def != nullptr && call_.broker().queues().leaderless().contains(def->uid))
+      return {std::move(to_all)};
     return {narrowed_to_named_queue(call_, std::move(to_all))};
   }
 };

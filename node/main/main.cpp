@@ -15,6 +15,7 @@
 #include "node/standby/service/standby_service.h"
 
 #ifdef WARREN_WITH_PERF
+#include "node/stats/copy_survey.h"
 #include "node/perf/perf.h"
 #endif
 
@@ -102,6 +103,7 @@ int server_main(const std::vector<std::string>& args) {
   warren::server::Node running(std::move(*config), warren::server::handle_admin_call, confirm_role);
   warren::http::Management management(running);
   running.on_plugins([&management](const auto& plugins) { return management.apply(plugins); });
+  running.estimate_queue = warren::server::estimate_queue;
   running.standby = std::make_shared<warren::server::StandbyService>(running);
   running.migration = std::make_shared<warren::server::MigrationService>(running);
   const int exit_code = running.run();

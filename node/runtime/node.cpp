@@ -351,6 +351,7 @@ void Node::launch(StartMode mode) {
     for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->peer_status().recent_brief(other), kind, name);
     return sum;
   };
+  if (estimate_queue != nullptr) identity.estimate_queue = std::bind_front(estimate_queue, std::ref(*this));
   identity.ask = std::bind_front(&ClusterService::ask, cluster_.get());
   identity.runtime_memory = [this] { return runtime_memory(*this); };
   identity.listings = control_.listings.account;

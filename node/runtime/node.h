@@ -109,6 +109,8 @@ class Node final : public transport::Handler {
     std::string purpose;
   };
   std::vector<PluginListener> plugin_listeners;  ///< kept by the hook; for listings
+  /// Does the work of AppIdentity::estimate_queue.
+  void (*estimate_queue)(Node&, metadata::QueueUid, const broker::ClusterView::OnEstimate&){nullptr};
   std::shared_ptr<Sampler> sampler;              ///< while a plugin shows rates; else null
   std::shared_ptr<MigrationService> migration;   ///< set before run()
   std::shared_ptr<StandbyService> standby;       ///< set before run()

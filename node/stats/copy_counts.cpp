@@ -6,19 +6,22 @@
 
 namespace warren::server {
 
-std::optional<CopyCounts> copy_counts(App& app, metadata::QueueUid uid) {
+CopyCounts copy_counts(App& app, metadata::QueueUid uid) {
+  CopyCounts counts;
+  if (const auto proxy =
+          std::dynamic_pointer_cast<broker::QueueProxy>(app.broker().queues().endpoint(uid)))
+    counts.consumers = proxy->waiting_consumer_count();
   auto& replica = app.group()->replica();
   const raft::Core* core = replica.core(uid);
   const auto* copy = queue_logs::sound_copy(replica, uid);
-  if (core == nullptr || copy == nullptr) return std::nullopt;
-  CopyCounts counts{core->applied_index(), copy->messages()};
-  if (copy->is_stream()) {
-    counts.bytes = copy->size().stored;
-  } else if (const auto ledger = copy->ledger()) {
+  if (core == nullptr || copy == nullptr) return counts;
+  counts.applied = core->applied_index();
+  counts.messages = copy->messages();
+  counts.stored = copy->size().stored;
+  if (copy->is_stream())
+    counts.bytes = counts.stored;
+  else if (const auto ledger = copy->ledger())
     counts.bytes = ledger->recorded().tally.bytes;
-    for (const auto& [member, roles] : ledger->recorded().marks.roster)
-      if ((roles & broker::kHasConsumers) != 0) ++counts.consuming_nodes;
-  }
   return counts;
 }
 

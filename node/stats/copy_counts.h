@@ -3,7 +3,6 @@
 // Owner: the loop's thread.
 
 #include <cstdint>
-#include <optional>
 
 #include "node/app/app.h"
 
@@ -12,13 +11,12 @@ namespace warren::server {
 /// A copy may lack the last confirmed messages, so a count of 0 never proves that a queue is empty.
 struct CopyCounts {
   std::uint64_t applied{0};  ///< the log index that the counts reflect
-  std::uint64_t messages{0}, bytes{0};
-  /// The log names the nodes that have consumers, but not the consumers themselves.
-  std::uint64_t consuming_nodes{0};
+  std::uint64_t messages{0}, bytes{0}, stored{0};
+  std::uint64_t consumers{0};  ///< of this node's clients, which need no copy
 };
 
-/// Returns nothing if this node has no open copy of the queue.
-std::optional<CopyCounts> copy_counts(App& app, metadata::QueueUid uid);
+/// The counts of the copy are 0 if this node has no open one.
+CopyCounts copy_counts(App& app, metadata::QueueUid uid);
 
 /// Whether this node's metrics show the queue in place of an absent leader. Only the first running
 /// node among the copies does so, so that a sum over the nodes counts the queue once.

@@ -4,7 +4,6 @@
 #include <boost/json.hpp>
 #include <map>
 #include <memory>
-#include <set>
 #include <utility>
 
 #include "base/plumbing/json_reader.h"
@@ -37,9 +36,7 @@ class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
     if (next_ == batch_end_) return begin_batch(*node_.app());
     const auto* def = node_.app()->broker().catalogue().find_queue(survey_.queues[next_++]);
     if (def == nullptr) return true;
-    const auto best = best_.find(def->uid);
-    const bool is_known = best != best_.end() && best->second.counts.messages != 0;
-    if (!survey_.visit(*def, is_known ? &best->second : nullptr, survey_.silent))
+    if (!survey_.visit(*def, found_[def->uid].estimate, survey_.silent))
       next_ = survey_.queues.size();
     return true;
   }
@@ -47,19 +44,16 @@ class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
   /// Returns false if the survey must wait for other members.
   bool begin_batch(App& app) {
     batch_end_ = std::min(survey_.queues.size(), next_ + kCopiesAskedAtOnce);
-    best_.clear();
+    found_.clear();
     json::array uids;
-    std::set<std::uint64_t> holders;
     for (std::size_t i = next_; i < batch_end_; ++i) {
       const auto* def = app.broker().catalogue().find_queue(survey_.queues[i]);
       if (def == nullptr || !def->moves()) continue;
       uids.emplace_back(def->uid);
-      holders.insert(def->replicas.begin(), def->replicas.end());
-      if (const auto own = copy_counts(app, def->uid))
-        offer(def->uid, {*own, node_.settings().node_name});
+      offer(def->uid, copy_counts(app, def->uid), node_.settings().node_name);
     }
-    const CopySurvey::Names members = members_to_ask(app, holders);
-    if (members.empty() || node_.loop().steady_ms() >= ask_until_) return true;
+    const CopySurvey::Names members = members_to_ask(app);
+    if (uids.empty() || members.empty() || node_.loop().steady_ms() >= ask_until_) return true;
     json::object args;
     args["uids"] = std::move(uids);
     node_.cluster().ask_members(
@@ -71,21 +65,24 @@ class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
     return false;
   }
 
-  CopySurvey::Names members_to_ask(const App& app, const std::set<std::uint64_t>& holders) const {
+  CopySurvey::Names members_to_ask(const App& app) const {
     CopySurvey::Names names;
-    for (const std::uint64_t id : holders) {
-      const auto* member = app.broker().catalogue().find_member(id);
-      if (member != nullptr && raft::NodeId(id) != app.group()->self() &&
-          is_within_reach(app, *member, survey_.silent))
-        names.push_back(member->name);
-    }
+    for (const auto& [id, member] : app.broker().catalogue().members())
+      if (!member.witness && raft::NodeId(id) != app.group()->self() &&
+          is_within_reach(app, member, survey_.silent))
+        names.push_back(member.name);
     return names;
   }
 
   /// Only committed entries are applied, so the highest index is the latest state.
-  void offer(metadata::QueueUid uid, BestCopy copy) {
-    const auto [at, is_first] = best_.try_emplace(uid);
-    if (is_first || copy.counts.applied > at->second.counts.applied) at->second = std::move(copy);
+  void offer(metadata::QueueUid uid, const CopyCounts& counts, const std::string& node) {
+    using broker::Figure;
+    auto& [applied, estimate] = found_[uid];
+    estimate.consumers += counts.consumers;
+    if (counts.applied <= applied) return;
+    applied = counts.applied;
+    estimate = {Figure::estimate(counts.messages), Figure::estimate(counts.bytes),
+                Figure::estimate(counts.stored), node, estimate.consumers};
   }
 
   void take(const transport::NodeAnswer& one) {
@@ -98,8 +95,9 @@ class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
         return static_cast<std::uint64_t>(std::max<std::int64_t>(0, integer_in(row, key)));
       };
       offer(count("uid"),
-            {{count("applied"), count("messages"), count("bytes"), count("consuming_nodes")},
-             one.node_name});
+            {count("applied"), count("messages"), count("bytes"), count("stored"),
+             count("consumers")},
+            one.node_name);
     }
   }
 
@@ -109,13 +107,28 @@ class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
   const Millis limit_{node_.settings().cluster.status_timeout_ms};
   const Millis ask_until_{node_.loop().steady_ms() + limit_};
   std::size_t next_{0}, batch_end_{0};
-  std::map<metadata::QueueUid, BestCopy> best_;  ///< of the current batch
+  struct Found {
+    std::uint64_t applied{0};
+    broker::QueueEstimate estimate;
+  };
+  std::map<metadata::QueueUid, Found> found_;  ///< of the current batch
 };
 
 }  // namespace
 
 void survey_copies(Node& node, CopySurvey survey) {
   std::make_shared<RunningSurvey>(node, std::move(survey))->resume();
+}
+
+void estimate_queue(Node& node, metadata::QueueUid uid,
+                    const broker::ClusterView::OnEstimate& done) {
+  if (node.app() == nullptr) return done({});
+  const auto found = std::make_shared<broker::QueueEstimate>();
+  const auto keep = [found](const auto&, const broker::QueueEstimate& estimate, const auto&) {
+    *found = estimate;
+    return true;
+  };
+  survey_copies(node, {"estimate", {uid}, {}, keep, [found, done](const auto&) { done(*found); }});
 }
 
 bool is_within_reach(const App& app, const metadata::MemberDef& member,

@@ -306,13 +306,14 @@ bool Sampler::look_at_exchanges() {
 }
 
 void Sampler::add_estimates(Uids unserved) {
-  const auto add = [weak = weak_from_this()](const auto&, const BestCopy* copy, const auto&) {
+  const auto add = [weak = weak_from_this()](const auto&, const broker::QueueEstimate& estimate,
+                                             const auto&) {
     const auto self = weak.lock();
     if (!self) return false;
-    if (copy == nullptr) return true;
+    if (!estimate.messages.is_known()) return true;
     ++self->next_totals_.estimated;
-    self->next_totals_.queues.figures.ready += copy->counts.messages;
-    self->next_totals_.queues.figures.ready_bytes += copy->counts.bytes;
+    self->next_totals_.queues.figures.ready += *estimate.messages.value();
+    self->next_totals_.queues.figures.ready_bytes += estimate.bytes.value().value_or(0);
     return true;
   };
   const auto done = [weak = weak_from_this()](const auto&) {

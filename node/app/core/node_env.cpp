@@ -37,6 +37,16 @@ std::uint64_t NodeEnv::used_elsewhere(std::string_view kind, std::string_view na
   return used ? used(kind, name) : 0;
 }
 
+void NodeEnv::estimate_queue(std::uint64_t uid, const OnEstimate& done) {
+  const auto& estimate = core_.links().identity.estimate_queue;
+  if (!estimate) return done({});
+  estimate(uid, [this, life = core_.life(), done](const broker::QueueEstimate& counts) {
+    if (life.expired() || core_.is_down()) return;
+    done(counts);
+    want_turn();
+  });
+}
+
 bool NodeEnv::lacks_majority() const { return core_.group().without_majority_ms() > 0; }
 
 bool NodeEnv::may_be_behind() const { return core_.group().may_be_behind(); }

@@ -23,6 +23,7 @@ class NodeEnv final : public broker::BrokerEnv {
   bool rests(std::uint64_t member) const override;
   std::string member_name(std::uint64_t member) const override;
   std::uint64_t used_elsewhere(std::string_view kind, std::string_view name) const override;
+  void estimate_queue(std::uint64_t uid, const OnEstimate& done) override;
   bool lacks_majority() const override;
   bool may_be_behind() const override;
   void catch_up(std::function<void(bool)> done) override;

@@ -46,7 +46,14 @@ struct PlainDeletion {
   int leaders_left{3};  ///< the further leaders that are asked for the debts
 
   void start() const {
-    queue->ask_depth([self = *this](const Asked<QueueDepth>& depth) { self.on_depth(depth); });
+    queue->ask_depth([self = *this](const Asked<QueueDepth>& depth) {
+      if (depth.error == QueueError::none || self.refusal(depth) != QueueError::none)
+        return self.on_depth(depth, depth.value.ready);
+      self.broker.env().estimate_queue(self.queue->def().uid,
+                                       [self, depth](const QueueEstimate& estimate) {
+                                         self.on_depth(depth, estimate.messages);
+                                       });
+    });
   }
 
   QueueError refusal(const Asked<QueueDepth>& depth) const {
@@ -65,8 +72,7 @@ struct PlainDeletion {
   bool is_listed() const { return broker.catalogue().find_queue(queue->def().uid) != nullptr; }
 
   /// The answer proves that the queue has got the earlier rejections of this node's clients.
-  void on_depth(const Asked<QueueDepth>& depth) const {
-    const std::uint64_t messages = depth.value.ready;
+  void on_depth(const Asked<QueueDepth>& depth, Figure messages) const {
     if (const QueueError refused = refusal(depth); refused != QueueError::none)
       return done({refused, {}, messages});
     const metadata::QueueDef& def = queue->def();
@@ -74,9 +80,9 @@ struct PlainDeletion {
         broker.queues().faults().is_out_of_service(def.uid))
       return broker.apply(
           Vacancies::record(broker, def),
-          [self = *this](const Result<void>& recorded) {
+          [self = *this, messages](const Result<void>& recorded) {
             if (!recorded) return self.done({QueueError::none, recorded, 0});
-            self.propose(0, false);
+            self.propose(messages, false);
           },
           condition.requester);
     if (has_lasting_transfers(broker)) {
@@ -99,14 +105,14 @@ struct PlainDeletion {
   }
 
   /// The leader may have failed, or may lack the majority that this node has.
-  void on_leaders_answer(const QueueDeletion& end, std::uint64_t messages) const {
+  void on_leaders_answer(const QueueDeletion& end, Figure messages) const {
     const bool is_decided =
         end.refused == QueueError::none && (end.result || broker.env().lacks_majority());
     if (is_decided || end.refused == QueueError::expired) return done(end);
     propose(messages, broker.queue_deleter().debts().may_remain(queue->def()));
   }
 
-  void propose(std::uint64_t messages, bool leaves_remainder) const {
+  void propose(Figure messages, bool leaves_remainder) const {
     if (condition.requester.has_gone()) return done({QueueError::expired, {}, 0});
     const metadata::QueueDef& def = queue->def();
     // Another deletion has come first. This one must not discard the remainder of that one.

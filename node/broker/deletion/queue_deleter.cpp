@@ -200,7 +200,7 @@ void QueueDeleter::judge(bool agreed) {
   std::vector<metadata::QueueUid> over, used;
   std::vector<std::pair<Done, QueueDeletion>> refused, ended;
   std::vector<Asked> moved, owing;
-  std::vector<std::pair<Asked, std::uint64_t>> plain;
+  std::vector<std::pair<Asked, Figure>> plain;
   for (const auto uid : take_unused(agreed, waits)) {
     const auto queue = broker_.queues().served(uid);
     // Queues become passive in slices, some time after a switchover has closed their consumers.

@@ -1,10 +1,12 @@
 #include "node/broker/quotas/limit_usage.h"
 
+#include <algorithm>
 #include <cmath>
 #include <utility>
 
 #include "node/access/limit_names.h"
 #include "node/broker/broker.h"
+#include "node/broker/publish_holds.h"
 #include "node/broker/quotas/quotas.h"
 
 namespace warren::broker {
@@ -21,20 +23,37 @@ bool fill_rate_usage(const RateLimits& rates, LimitUsage& row) {
   return true;
 }
 
-std::uint64_t used_by_vhost(Broker& broker, const metadata::Vhost& vhost, std::string_view limit) {
+/// With many leaderless queues, every virtual host is assumed to have one.
+bool lacks_a_leader(Broker& broker, const std::string& vhost) {
+  constexpr std::size_t kLeaderlessExamined = 128;
+  const Queues& queues = broker.queues();
+  if (queues.leaderless().size() > kLeaderlessExamined) return true;
+  return std::ranges::any_of(queues.leaderless(), [&](metadata::QueueUid uid) {
+    const auto queue = queues.endpoint(uid);
+    // A new queue is empty while it elects its first leader.
+    return queue && queue->def().vhost == vhost &&
+           (queues.term_of(uid) != 0 || !queue->reachable() || broker.env().lacks_majority());
+  });
+}
+
+Figure used_by_vhost(Broker& broker, const metadata::Vhost& vhost, std::string_view limit) {
   const std::string& name = vhost.def.name;
   if (limit == access::kMaxQueues) return vhost.queues.size();
   if (limit == access::kMaxMqttSessions) return vhost.client_state.count(metadata::kSessionEntry);
   if (limit == access::kMaxRetainedMessages)
     return vhost.client_state.count(metadata::kRetainedEntry);
-  if (limit == access::kMaxStoredBytes)
-    return broker.clients().quotas().usage().total(UsageKind::stored_bytes, name);
+  if (limit == access::kMaxStoredBytes) return stored_bytes_of(broker, name);
   const VhostRuntime* runtime = broker.vhost(name);
   return (runtime == nullptr ? 0 : runtime->connections) +
          broker.env().used_elsewhere("vhosts", name);
 }
 
 }  // namespace
+
+Figure stored_bytes_of(Broker& broker, const std::string& vhost) {
+  const std::uint64_t reported = broker.alarms().holds().stored_bytes(vhost);
+  return lacks_a_leader(broker, vhost) ? Figure::estimate(reported) : reported;
+}
 
 std::vector<LimitUsage> limit_usage(Broker& broker) {
   const RateLimits& rates = broker.clients().quotas().rates();

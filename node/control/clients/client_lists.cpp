@@ -1,6 +1,7 @@
 #include "node/control/clients/client_lists.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -154,19 +155,39 @@ class ConsumerList final : public ClientList {
   }
 
   std::size_t visit_consumers(std::size_t most) {
-    auto consumers = queue_->consumers_after(cursor_, most);
+    auto consumers = next_consumers_(most);
     for (broker::ConsumerInfo& consumer : consumers) visit(std::move(consumer));
     if (consumers.size() < most) queue_.reset();
     return consumers.size();
   }
 
+  /// The queues that this node serves come first. Those without a leader follow, because each node
+  /// lists its own consumers of them.
   void take_next_queue() {
-    cursor_ = 0;
-    has_more_ = walk_.some(call_.broker().queues().served(), 1, [this](auto, const auto& queue) {
-      if (!is_of_all_vhosts_ && queue->def().vhost != vhost_) return;
-      if (is_of_one_queue_ && queue->def().name != queue_name_) return;
-      queue_ = queue;
-    });
+    const broker::Queues& queues = call_.broker().queues();
+    if (has_more_served_) {
+      has_more_served_ = walk_.some(queues.served(), 1, [this](auto, const auto& queue) {
+        take(queue, &broker::ServedQueue::consumers_after);
+      });
+      return;
+    }
+    const auto next = queues.leaderless().upper_bound(last_leaderless_);
+    has_more_ = next != queues.leaderless().end();
+    if (!has_more_) return;
+    last_leaderless_ = *next;
+    if (const auto proxy = std::dynamic_pointer_cast<broker::QueueProxy>(queues.endpoint(*next)))
+      take(proxy, &broker::QueueProxy::waiting_consumers_after);
+  }
+
+  template <class Queue, class Method>
+  void take(const std::shared_ptr<Queue>& queue, Method consumers_after) {
+    if (!is_of_all_vhosts_ && queue->def().vhost != vhost_) return;
+    if (is_of_one_queue_ && queue->def().name != queue_name_) return;
+    queue_ = queue;
+    next_consumers_ = [from = queue.get(), consumers_after,
+                       cursor = std::uint64_t{0}](std::size_t most) mutable {
+      return (from->*consumers_after)(cursor, most);
+    };
   }
 
   void visit(broker::ConsumerInfo consumer) {
@@ -181,7 +202,7 @@ class ConsumerList final : public ClientList {
     SortKey key = key_(def, consumer);
     if (!page_.offer(key, {}, {})) return;  // A consumer has no name.
     page_.keep(std::move(key), {}, [this, uid = def.uid, consumer = std::move(consumer)] {
-      const auto queue = call_.broker().queues().served(uid);
+      const auto queue = call_.broker().queues().endpoint(uid);
       return queue ? consumer_row(call_, queue->def(), consumer) : OptionalRow();
     });
   }
@@ -191,9 +212,10 @@ class ConsumerList final : public ClientList {
   const bool is_of_one_queue_ = call_.args.contains("name");
   const std::string vhost_ = call_.vhost(), queue_name_ = call_.text("name");
   metadata::Walk<metadata::QueueUid> walk_;
-  bool has_more_{true};
-  std::shared_ptr<broker::ServedQueue> queue_;
-  std::uint64_t cursor_{0};  ///< among the consumers of that queue
+  metadata::QueueUid last_leaderless_{0};
+  bool has_more_served_{true}, has_more_{true};
+  std::shared_ptr<broker::QueueEndpoint> queue_;
+  std::function<std::vector<broker::ConsumerInfo>(std::size_t most)> next_consumers_;  ///< of it
 };
 
 template <class List>

@@ -25,7 +25,8 @@ class UnservedListing {
   UnservedListing(AdminCall call, json::object result)
       : call_(std::move(call)), result_(std::move(result)) {}
 
-  bool show(const metadata::QueueDef& def, const BestCopy* copy, const CopySurvey::Names& silent) {
+  bool show(const metadata::QueueDef& def, const broker::QueueEstimate& estimate,
+            const CopySurvey::Names& silent) {
     if (call_.sink->closed()) return false;
     const auto* leader =
         call_.broker().catalogue().find_member(serving_member(call_.broker(), def));
@@ -33,12 +34,8 @@ class UnservedListing {
     const bool is_missing =
         leader != nullptr && (!def.moves() || !is_within_reach(*call_.app, *leader, silent));
     json::object row = down_row(call_.node, def, is_missing ? leader->name : "");
-    if (copy == nullptr) {
-      ++unknown_;
-    } else {
-      ++estimated_;
-      put_estimate(row, *copy);
-    }
+    ++(estimate.messages.is_known() ? estimated_ : unknown_);
+    put_estimate(row, estimate);
     call_.sink->row(row);
     return true;
   }
@@ -59,12 +56,15 @@ class UnservedListing {
 
  private:
   /// A copy does not know which messages the clients hold, so all of them count as ready.
-  static void put_estimate(json::object& row, const BestCopy& copy) {
-    row["counts"] = "estimated";
-    row["counted_on"] = copy.node;
-    for (const char* key : {"messages", "messages_ready"}) row[key] = copy.counts.messages;
-    for (const char* key : {"message_bytes", "message_bytes_ready"}) row[key] = copy.counts.bytes;
-    if (copy.counts.consuming_nodes != 0) row["consumers"] = copy.counts.consuming_nodes;
+  static void put_estimate(json::object& row, const broker::QueueEstimate& estimate) {
+    row["counts"] = estimate.messages.certainty();
+    if (const auto consumers = estimate.consumers.value()) row["consumers"] = *consumers;
+    if (!estimate.messages.is_known()) return;
+    row["counted_on"] = estimate.node;
+    for (const char* key : {"messages", "messages_ready"}) row[key] = *estimate.messages.value();
+    for (const char* key : {"message_bytes", "message_bytes_ready"})
+      row[key] = estimate.bytes.value().value_or(0);  // All bodies may be empty.
+    if (const auto stored = estimate.stored.value()) row["stored_bytes"] = *stored;
   }
 
   const AdminCall call_;
@@ -124,12 +124,14 @@ void member_copy_counts(AdminCall& call) {
     if (next == all.size()) return false;
     boost::system::error_code invalid;
     const auto uid = all[next++].to_number<metadata::QueueUid>(invalid);
-    if (const auto counts = invalid ? std::nullopt : copy_counts(*asked.app, uid))
+    const CopyCounts counts = invalid ? CopyCounts() : copy_counts(*asked.app, uid);
+    if (counts.applied != 0 || counts.consumers != 0)
       asked.sink->row({{"uid", uid},
-                       {"applied", counts->applied},
-                       {"messages", counts->messages},
-                       {"bytes", counts->bytes},
-                       {"consuming_nodes", counts->consuming_nodes}});
+                       {"applied", counts.applied},
+                       {"messages", counts.messages},
+                       {"bytes", counts.bytes},
+                       {"stored", counts.stored},
+                       {"consumers", counts.consumers}});
     return true;
   });
 }

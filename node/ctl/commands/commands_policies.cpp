@@ -44,7 +44,7 @@ const Command kTable[] = {
      .banner = "Listing vhosts ...",
      .columns =
          "name description tags=atoms default_queue_type protected_from_deletion=bool tracing=bool "
-         "cluster_state=json metadata=json stored_bytes=number",
+         "cluster_state=json metadata=json stored_bytes=number counts",
      .default_columns = "name"},
     {.name = "set_vhost_tags",
      .group = Group::vhosts,
@@ -102,7 +102,7 @@ const Command kTable[] = {
      .summary = "Shows the limits of virtual hosts and users, and how much of each is used",
      .flags = kApp | kRows,
      .banner = "Listing quotas ...",
-     .columns = "scope name limit value=number used=number waiting_publishers=number",
+     .columns = "scope name limit value=number used=number waiting_publishers=number counts",
      .default_columns = "scope name limit value used waiting_publishers"},
     {.name = "trace_on",
      .group = Group::vhosts,

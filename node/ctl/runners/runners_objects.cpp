@@ -54,9 +54,9 @@ int run_counted(Context& context, const Invocation& invocation, const std::strin
   if (print_formatted(context, invocation, outcome.result)) return kExitOk;
   const json::value* count = outcome.result.is_object() ? outcome.result.get_object().if_contains(key) : nullptr;
   const bool is_unknown = count != nullptr && count->is_null();
-  context.world.out << text.replace(text.find("{}"), 2,
-                                    is_unknown ? "an unknown number of" : std::to_string(integer_in(outcome.result, key)))
-                    << "\n";
+  std::string number = is_unknown ? "an unknown number of" : std::to_string(integer_in(outcome.result, key));
+  if (count != nullptr && text_in(outcome.result.get_object(), "counts") == "estimated") number = "an estimated " + number;
+  context.world.out << text.replace(text.find("{}"), 2, number) << "\n";
   return kExitOk;
 }
 

@@ -121,12 +121,12 @@ void ClusterSums::ask(const CallRef& call, const Counts& counts, const Then& the
 
 void ClusterSums::add_estimates(const std::shared_ptr<ClusterSums>& sums, const Then& then) {
   if (sums->uncounted_.replicated().empty()) return then(sums);
-  const auto add = [sums](const metadata::QueueDef& def, const server::BestCopy* copy,
+  const auto add = [sums](const metadata::QueueDef& def, const broker::QueueEstimate& estimate,
                           const auto&) {
-    if (copy == nullptr) return true;
     Estimate& sum = sums->estimates_[def.vhost];
-    sum.messages += copy->counts.messages;
-    sum.consumers += copy->counts.consuming_nodes;
+    sum.messages += estimate.messages;
+    sum.stored += estimate.stored;
+    sum.consumers += estimate.consumers;
     return true;
   };
   const auto done = [sums, then](const auto&) {
@@ -174,8 +174,10 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
     const auto estimate = estimates_.find(vhost);
     if (estimate == estimates_.end()) continue;
     for (const char* key : {"messages", "messages_ready"})
-      out.lengths[key] = number_in(out.lengths, key) + estimate->second.messages;
-    out.consumers += estimate->second.consumers;
+      out.lengths[key] =
+          number_in(out.lengths, key) + estimate->second.messages.value().value_or(0);
+    out.consumers += estimate->second.consumers.value().value_or(0);
+    out.unreported_bytes += estimate->second.stored;
   }
   if (!absent_.empty())
     for (auto* counters : {&out.lengths, &out.traffic, &out.message_stats})
@@ -190,6 +192,7 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
     put_history(out, tracks, sampler->history().times(), args_);
   }
 
+  if (out.unavailable_queues != 0) out.unreported_bytes += broker::Figure::unknown();
   if (out.unavailable_queues == 0 && !moved) return out;
   out.is_exact = false;
   for (const auto& column : server::TotalColumns::lengths) {

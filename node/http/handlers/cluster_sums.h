@@ -32,6 +32,8 @@ class ClusterSums {
   struct Totals : VhostTotals {
     std::uint64_t unavailable_queues{0};
     bool is_exact{true};
+    /// The bytes of the unavailable queues, which no leader reports.
+    broker::Figure unreported_bytes{};
   };
   Totals all() const;
   Totals of(const std::string& vhost) const;
@@ -55,7 +57,7 @@ class ClusterSums {
   NodeSums sums_;
   server::UncountedQueues uncounted_;
   struct Estimate {
-    std::uint64_t messages{0}, consumers{0};
+    broker::Figure messages, stored, consumers;
   };
   std::map<std::string, Estimate> estimates_;  ///< of the unavailable queues, by virtual host
 };

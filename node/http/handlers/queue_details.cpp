@@ -47,9 +47,9 @@ std::string missing_count(const CallRef& call, const json::object& row) {
   if (!row.contains("counts") || !needs_counts(call)) return "";
   if (text_view_in(row, "counts") == "unknown") return "messages";
   const auto query = ListQuery::read(call->request);
-  // The log of a stream does not record consumers, so its copies know nothing about them.
+  // A stream keeps its messages, so only its consumers show whether it is in use.
   if (!query || query->columns.empty())
-    return text_view_in(row, "type") == "stream" ? "consumers" : "";
+    return text_view_in(row, "type") == "stream" && !row.contains("consumers") ? "consumers" : "";
   for (const auto& path : query->columns) {
     const std::string& name = path.front();
     const bool is_count =

@@ -86,7 +86,7 @@ void delete_queue(const CallRef& call) {
   if (!queue) return call->fail(queue.error());
   if (!*queue) return call->not_found();
   const broker::DeleteIf condition{call->request.flag("if-unused"), call->request.flag("if-empty")};
-  change_topology<std::uint64_t>(
+  change_topology<broker::Figure>(
       call, [&](auto& topology, const auto& done) { topology.delete_queue(call->at("name"), condition, done); },
       [call](const auto&) { call->no_content(); });
   expect_home(call, **queue);

@@ -22,6 +22,10 @@ json::object vhost_json(const json::object& from, const ClusterSums& cluster) {
   for (const json::object* part : {&totals.lengths, &totals.traffic})
     for (const auto& [name, value] : *part) row[name] = value;
   if (!totals.message_stats.empty()) row["message_stats"] = totals.message_stats;
+  broker::Figure stored = number_in(from, "stored_bytes");
+  stored += totals.unreported_bytes;
+  for (const char* key : {"stored_bytes", "counts"}) row.erase(key);
+  if (stored.is_known()) row["stored_bytes"] = *stored.value();
   cluster.explain_gaps(row, totals);
   // Every node has every vhost; those that do not run are left out, as nobody can say.
   json::object state;

@@ -8,6 +8,7 @@
 #include "node/broker/broker.h"
 #include "node/broker/memory/client_rooms.h"
 #include "node/broker/publish_holds.h"
+#include "node/broker/quotas/limit_usage.h"
 
 namespace warren::http {
 
@@ -65,7 +66,8 @@ void put_holds(MetricsText& text, broker::Broker& broker) {
   text.family("warren_vhost_stored_bytes", Metric::gauge,
               "Bytes of the messages of a virtual host in the cluster, without further copies");
   for (const auto& [name, vhost] : broker.catalogue().vhosts())
-    text.series(labels({{"vhost", name}}), static_cast<double>(holds.stored_bytes(name)));
+    if (const broker::Figure stored = broker::stored_bytes_of(broker, name); stored.is_exact())
+      text.series(labels({{"vhost", name}}), static_cast<double>(*stored.value()));
 }
 
 }  // namespace warren::http

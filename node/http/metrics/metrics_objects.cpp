@@ -95,11 +95,12 @@ struct ObjectMetrics::Parts {
     return true;
   }
 
-  void add_estimate(const metadata::QueueDef& def, const server::CopyCounts& counts) {
+  void add_estimate(const metadata::QueueDef& def, const broker::QueueEstimate& estimate) {
+    if (!estimate.messages.is_known()) return;
     QueueRow& added = queues.emplace_back();
     added.labels = labels({{"vhost", def.vhost}, {"queue", def.name}});
-    added.stats.ready = counts.messages;
-    added.stats.ready_bytes = counts.bytes;
+    added.stats.ready = *estimate.messages.value();
+    added.stats.ready_bytes = estimate.bytes.value().value_or(0);
     added.is_estimate = true;
     estimated.push_back(def.uid);
   }
@@ -234,9 +235,9 @@ Next ObjectMetrics::next(std::string& out, const std::function<void()>& wake) {
   Parts& p = *parts_;
   if (p.phase < 5 && (p.life.expired() || p.node.app() == nullptr)) return Next::end;
   if (p.phase == 1 && !p.unserved.empty()) {
-    const auto add = [parts = parts_](const metadata::QueueDef& def, const server::BestCopy* copy,
+    const auto add = [parts = parts_](const metadata::QueueDef& def, const auto& estimate,
                                       const auto&) {
-      if (copy != nullptr) parts->add_estimate(def, copy->counts);
+      parts->add_estimate(def, estimate);
       return true;
     };
     server::survey_copies(

@@ -225,12 +225,20 @@ void ChannelTopology::reply_declare(const ChannelCalls::KeptCall& call, const st
     channel_.reply(ok);
   };
   auto queue = channel_.broker().endpoint(channel_.vhost_name(), name);
-  if (!queue || (again && is_out_of_reach(channel_.broker(), *queue)) ||
-      (made && queue->def().moves() && channel_.broker().queues().leader_of(queue->def().uid) == 0))
+  if (!queue || (made && queue->def().moves() && channel_.broker().queues().leader_of(queue->def().uid) == 0))
     return answer({});
+  const auto answer_estimate = [this, answer, alive = channel_.alive(), uid = queue->def().uid](const auto& resume) {
+    channel_.broker().env().estimate_queue(uid, [answer, alive, resume](const QueueEstimate& estimate) {
+      if (alive.expired()) return;
+      // Some programs refuse to start beside another consumer, so none is made up.
+      answer({estimate.messages.value_or_one(), estimate.consumers.value().value_or(0)});
+      resume();
+    });
+  };
+  if (again && is_out_of_reach(channel_.broker(), *queue)) return answer_estimate(channel_.suspend());
   QueueEndpoint& endpoint = *queue;
   channel_.broker().flow().fan_outs().complete(endpoint.def().uid);
-  endpoint.ask_depth([this, alive = channel_.alive(), call, queue, answer, again = std::move(again),
+  endpoint.ask_depth([this, alive = channel_.alive(), call, queue, answer, answer_estimate, again = std::move(again),
                       may_wait, resume = channel_.suspend()](const Asked<QueueDepth>& depth) {
     if (alive.expired()) return;
     Broker& broker = channel_.broker();
@@ -247,12 +255,12 @@ void ChannelTopology::reply_declare(const ChannelCalls::KeptCall& call, const st
                          broker.catalogue().find_queue(queue->def().uid) == nullptr;
     if (((depth.error == QueueError::gone && may_wait) || deleted) && again)
       return broker.env().catch_up([anew](bool) { anew(); });
-    const bool needs_no_counts = (again && broker.env().lacks_majority()) ||
+    const bool may_estimate = (again && broker.env().lacks_majority()) ||
                                  (!deleted && may_await_leader(channel_.asker(), queue->def()));
     if (depth.error == QueueError::none)
       answer(depth.value);
-    else if (depth.error == QueueError::home_down && needs_no_counts)
-      answer({});
+    else if (depth.error == QueueError::home_down && may_estimate)
+      return answer_estimate(resume);
     else if (depth.error == QueueError::home_down)
       channel_.fail_or_wait(channel_.error_of(depth.error, queue->def()), call);
     else if (depth.error == QueueError::gone && again && channel_.asker().is_application)
@@ -330,12 +338,12 @@ void ChannelTopology::on_queue_delete(std::string_view arguments) {
   std::string name = clean(method.queue);
   if (!resolve_name(name, id)) return;
   const bool no_wait = method.no_wait;
-  const auto ok = [this, no_wait](const Result<std::uint64_t>& messages) {
+  const auto ok = [this, no_wait](const Result<Figure>& messages) {
     amqp::QueueDeleteOk done;
-    done.message_count = static_cast<std::uint32_t>(*messages);
+    done.message_count = static_cast<std::uint32_t>(messages->value_or_one());
     if (!no_wait) channel_.reply(done);
   };
-  topology_.delete_queue(name, {method.if_unused, method.if_empty}, answer<std::uint64_t>(id, ok), begin_operation(no_wait));
+  topology_.delete_queue(name, {method.if_unused, method.if_empty}, answer<Figure>(id, ok), begin_operation(no_wait));
 }
 
 }  // namespace warren::broker

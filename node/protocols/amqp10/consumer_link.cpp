@@ -296,7 +296,8 @@ void ConsumerLink::ask_depth() {
     if (alive.expired()) return;
     asking_ = false;
     if (sink_ == nullptr) return;
-    available_ = depth.value.ready;
+    available_ =
+        depth.error == broker::QueueError::none ? depth.value.ready : broker::Figure::unknown();
     const bool current = asked_at == events_;
     answer(current && (depth.value.ready == 0 || (is_single_ && !active_)));
     if (!current) want_flush();

@@ -57,7 +57,7 @@ class ConsumerLink final : public OutgoingLink {
   /// It is `due` to subscribe again when the client has settled the released deliveries.
   enum class Absence : std::uint8_t { none, waits, due } absence_{Absence::none};
   std::uint64_t events_{0};  // counts flows and deliveries, which outdate the queue's answer
-  std::uint64_t available_{0};
+  broker::Figure available_;
   Millis busy_ms_{0};  // the time of the last event
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };

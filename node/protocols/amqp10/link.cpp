@@ -108,7 +108,7 @@ void Link::stop(const Then& done) {
   leave([&session = session_, queue = std::exchange(own_queue_, {}), done] {
     if (queue.empty()) return done();
     // If this fails, the queue goes with the connection.
-    session.topology().delete_queue(queue, {}, [done](const Result<std::uint64_t>&) { done(); },
+    session.topology().delete_queue(queue, {}, [done](const Result<broker::Figure>&) { done(); },
                                     {.attempt = {.is_optional = true}, .is_awaited = false});
   });
 }

@@ -28,7 +28,7 @@ bool OutgoingLink::use_credit(std::size_t message_size) {
   return true;
 }
 
-void OutgoingLink::answer_flow(bool exhausted, std::uint64_t available) {
+void OutgoingLink::answer_flow(bool exhausted, broker::Figure available) {
   const bool drained = drain_ && exhausted;
   if (!std::exchange(echo_, false) && !drained) return;
   Flow flow;
@@ -40,7 +40,8 @@ void OutgoingLink::answer_flow(bool exhausted, std::uint64_t available) {
   flow.handle = handle();
   flow.delivery_count = delivery_count_;
   flow.link_credit = credit_;
-  flow.available = static_cast<std::uint32_t>(std::min<std::uint64_t>(available, UINT32_MAX));
+  if (const auto count = available.value())
+    flow.available = static_cast<std::uint32_t>(std::min<std::uint64_t>(*count, UINT32_MAX));
   session().send_flow(flow);
 }
 

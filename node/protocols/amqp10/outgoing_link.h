@@ -26,7 +26,7 @@ class OutgoingLink : public Link {
   /// turn, if the client takes no message of that size. Requires: credit() is not 0.
   bool use_credit(std::size_t message_size);
   /// Sends the flow that the client has asked for. A drain ends only if the link is `exhausted`.
-  void answer_flow(bool exhausted, std::uint64_t available);
+  void answer_flow(bool exhausted, broker::Figure available);
   /// Sends a flow that says whether the link is the single active consumer of its queue.
   void tell_active(bool active);
 

@@ -203,7 +203,7 @@ void DestinationQueues::abandon_subscription() {
 
 void DestinationQueues::remove(const std::string& queue, bool is_awaited, const Then& then) {
   topology_.delete_queue(queue, {},
-                         [this, then](const Result<std::uint64_t>& removed) {
+                         [this, then](const Result<broker::Figure>& removed) {
                            removed ? then() : connection_.refuse(refusal_of(removed.error()));
                          },
                          {.is_awaited = is_awaited});

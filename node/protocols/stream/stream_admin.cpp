@@ -153,7 +153,7 @@ void StreamAdmin::remove() {
                                                   const broker::Attempt& attempt) mutable {
     if (!stream) return context_.respond(code);
     deletion.attempt = attempt;
-    const auto answer = [this](const Result<std::uint64_t>& removed) {
+    const auto answer = [this](const Result<broker::Figure>& removed) {
       removed ? context_.respond(Code::ok) : context_.refuse(removed.error());
     };
     topology_.delete_queue(stream->def().name, {}, context_.commands.resuming(answer), deletion);

@@ -30,6 +30,8 @@ class ClientConsumer final : public ConsumerSink {
 
   ClientConsumer(ClientConsumers& all, QueueProxy& proxy, HolderId holder);
   State state() const { return state_; }
+  const ConsumerSpec& spec() const { return spec_; }
+  bool awaits_leader() const { return state_ == State::detached || state_ == State::draining; }
   bool is_idle() const { return state_ == State::holding && held_.empty(); }
 
   // ---- from the client

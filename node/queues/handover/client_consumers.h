@@ -20,6 +20,7 @@ class ClientConsumers {
   explicit ClientConsumers(QueueProxy& proxy) : proxy_(proxy), host_(proxy.proxy_host_) {}
 
   bool empty() const { return all_.empty(); }
+  const std::map<HolderId, ClientConsumer>& all() const { return all_; }
   ClientConsumer* find(HolderId holder);
   /// The consumer begins detached.
   ClientConsumer& add(ConsumerSpec spec, ConsumerSink& sink, ClientConsumer::OnAnswer done);

@@ -1,5 +1,6 @@
 #include "node/queues/handover/queue_proxy.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/queues/handover/client_consumers.h"
@@ -17,6 +18,24 @@ ClientConsumers& QueueProxy::consumers() {
   if (way_.remote) session_ = way_.remote->link().session();
   proxy_host_.note_consumed(*def_);
   return *consumers_;
+}
+
+std::uint64_t QueueProxy::waiting_consumer_count() const {
+  if (serving_ || !consumers_) return 0;
+  return std::ranges::count_if(consumers_->all(),
+                               [](const auto& entry) { return entry.second.awaits_leader(); });
+}
+
+std::vector<ConsumerInfo> QueueProxy::waiting_consumers_after(HolderId& cursor,
+                                                              std::size_t most) const {
+  std::vector<ConsumerInfo> infos;
+  if (serving_ || !consumers_) return infos;
+  const auto& all = consumers_->all();
+  for (auto at = all.upper_bound(cursor); at != all.end() && infos.size() < most; ++at) {
+    cursor = at->first;
+    if (at->second.awaits_leader()) infos.push_back({at->second.spec(), false, "waiting"});
+  }
+  return infos;
 }
 
 bool QueueProxy::check_session() {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "node/queues/handover/interruptions.h"
 #include "node/queues/pipe/pipes.h"
@@ -65,6 +66,11 @@ class QueueProxy : public QueueEndpoint {
   virtual void on_out_of_service(std::uint64_t /*term*/) { is_out_of_service_ = true; }
   /// A leader may serve the queue again.
   virtual void on_back_in_service() { is_out_of_service_ = false; }
+
+  /// The consumers of this node's clients while no leader serves them, and so none lists them.
+  std::uint64_t waiting_consumer_count() const;
+  /// Returns up to `most` of those consumers, and advances `cursor`, which begins at 0.
+  std::vector<ConsumerInfo> waiting_consumers_after(HolderId& cursor, std::size_t most) const;
 
   /// The newest term of a replicated queue that this node has heard of; 0 = none.
   std::uint64_t term() const { return term_; }

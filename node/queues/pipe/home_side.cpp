@@ -434,7 +434,7 @@ void HomeSide::end_queue(std::uint64_t request, metadata::QueueUid uid, Question
     if (session != session_) return;
     std::string value;
     Out out(value);
-    out.num(end.messages);
+    out.num(end.messages.value_or_one());
     out.text(end.result ? "" : end.result.error().text);
     answer(request, end.refused, value);
   });

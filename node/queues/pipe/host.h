@@ -45,7 +45,7 @@ struct FaultNotice {
 struct QueueDeletion {
   QueueError refused{QueueError::none};  ///< in_use, not_empty, gone, home_down: the queue stays as it is
   Result<void> result{};                 ///< what the cluster said
-  std::uint64_t messages{0};             ///< that went with the queue
+  Figure messages{};                     ///< that went with the queue
 };
 
 }  // namespace warren::broker

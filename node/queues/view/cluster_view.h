@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "cluster/metadata/leases/freshness.h"
+#include "node/queues/view/figure.h"
 
 namespace warren::broker {
 
@@ -32,6 +33,9 @@ class ClusterView {
   /// The other nodes' use of a limit: the connections of "vhosts" or "users", or the "channels" of
   /// users.
   virtual std::uint64_t used_elsewhere(std::string_view kind, std::string_view name) const = 0;
+  /// Gathers the counts of a queue for which no leader answers. `done` may be called at once.
+  using OnEstimate = std::function<void(const QueueEstimate&)>;
+  virtual void estimate_queue(std::uint64_t /*uid*/, const OnEstimate& done) { done({}); }
 
   // ---- the metadata
   /// This node hears no majority of the metadata's voters, so the others may go on without it.

@@ -20,8 +20,15 @@ std::string_view name_of_member(const broker::Broker& broker, std::uint64_t id) 
   return member == nullptr ? broker.options().node_name : member->name;
 }
 
+/// The client libraries require the number, so its certainty has a field of its own.
+void write_message_count(Writer& w, const broker::Figure& messages) {
+  w.string("message_count").ulong(messages.value_or_one());
+  if (!messages.is_exact()) w.string("counts").string(messages.certainty());
+}
+
 Response describe_queue(int status, broker::Broker& broker, const metadata::QueueDef& def,
-                        const broker::QueueDepth& depth, bool of_replies = false) {
+                        const broker::Figure& messages, std::uint64_t consumers,
+                        bool of_replies = false) {
   const char* const type = of_replies ? kReplyQueueType : metadata::queue_type_name(def.type);
   Response response{status};
   Writer w(response.value);
@@ -30,8 +37,8 @@ Response describe_queue(int status, broker::Broker& broker, const metadata::Queu
   write_wide_boolean(w.string("durable"), def.durable);
   write_wide_boolean(w.string("exclusive"), def.exclusive);
   write_wide_boolean(w.string("auto_delete"), def.auto_delete);
-  w.string("message_count").ulong(depth.ready);
-  w.string("consumer_count").uint(static_cast<std::uint32_t>(depth.consumers));
+  write_message_count(w, messages);
+  w.string("consumer_count").uint(static_cast<std::uint32_t>(consumers));
   FieldTable arguments = def.arguments;
   if (!of_replies && arguments.find("x-queue-type") == nullptr)
     arguments.set("x-queue-type", FieldValue(type));
@@ -51,6 +58,16 @@ Response queue_not_found(const Call& call, std::string_view name) {
   return refusal(404, call.caller.where("queue", name) + " not found");
 }
 
+void describe_unserved(const Call& call, const std::shared_ptr<broker::QueueEndpoint>& queue) {
+  call.caller.broker().env().estimate_queue(
+      queue->def().uid,
+      [call, queue, alive = call.caller.alive()](const broker::QueueEstimate& estimate) {
+        if (alive.expired()) return;
+        call.reply(describe_queue(200, call.caller.broker(), queue->def(), estimate.messages,
+                                  estimate.consumers.value().value_or(0)));
+      });
+}
+
 void describe_existing(const Call& call, const std::string& name, broker::Attempt attempt = {}) {
   const auto again = [call, name](broker::Attempt next) { describe_existing(call, name, next); };
   const auto queue = call.caller.broker().endpoint(call.caller.vhost_name(), name);
@@ -67,10 +84,12 @@ void describe_existing(const Call& call, const std::string& name, broker::Attemp
     if (alive.expired()) return;
     if (depth.error == broker::QueueError::gone)
       return call.reply(queue_not_found(call, queue->def().name));
-    const bool awaits_leader = depth.error == broker::QueueError::home_down &&
-                               may_await_leader(call.caller.asker(), queue->def());
-    if (depth.error == broker::QueueError::none || awaits_leader)
-      return call.reply(describe_queue(200, call.caller.broker(), queue->def(), depth.value));
+    if (depth.error == broker::QueueError::none)
+      return call.reply(describe_queue(200, call.caller.broker(), queue->def(), depth.value.ready,
+                                       depth.value.consumers));
+    if (depth.error == broker::QueueError::home_down &&
+        may_await_leader(call.caller.asker(), queue->def()))
+      return describe_unserved(call, queue);
     const Error error = call.caller.error_of(depth.error, queue->def());
     if (call.caller.may_retry(error, attempt)) return call.caller.retry(error, attempt, again);
     call.reply(refusal(503, error.text));
@@ -90,9 +109,7 @@ void describe_reply_queue(const Call& call, const std::string& name) {
     def.durable = false;
     def.auto_delete = true;
     def.home = member;
-    broker::QueueDepth depth{};
-    depth.consumers = 1;
-    call.reply(describe_queue(200, call.caller.broker(), def, depth, true));
+    call.reply(describe_queue(200, call.caller.broker(), def, 0, 1, true));
   };
   if (member == 0 || member == broker.options().self)
     answer(broker.replies().find(name) != nullptr);
@@ -106,14 +123,15 @@ int status_of_refused_queue(const Error& error) {
   return error.code == Errc::conflict || error.code == Errc::invalid_argument ? 409 : 400;
 }
 
-broker::Topology::Done<std::uint64_t> reply_with_count(const Call& call) {
-  return [call](const Result<std::uint64_t>& removed) {
+auto reply_with_count(const Call& call) {
+  return [call](const auto& removed) {
     if (!removed)
       return call.fail(removed.error(), removed.error().code == Errc::not_found ? 404 : 400);
     Response response{200};
     Writer w(response.value);
     const auto map = w.begin_map();
-    w.string("message_count").ulong(*removed).end_map(map);
+    write_message_count(w, *removed);
+    w.end_map(map);
     call.reply(response);
   };
 }
@@ -147,7 +165,7 @@ void put_queue(const Call& call, const std::string& name, const Value& body) {
     broker::Broker& broker = call.caller.broker();
     const auto* created = broker.catalogue().find_queue(call.caller.vhost_name(), name);
     if (!*made || created == nullptr) return describe_existing(call, name);
-    call.reply(describe_queue(201, broker, *created, {}));
+    call.reply(describe_queue(201, broker, *created, 0, 0));
   });
 }
 

@@ -101,7 +101,7 @@ TEST_F(QuotaCluster, OnePublisherGetsTheWholeRateAndThreeNodesShareIt) {
   for (const MemberId id : {1U, 2U, 3U}) EXPECT_NEAR(shared[id], 400, 12) << id;
   for (const MemberId id : {1U, 2U, 3U}) {
     const LimitUsage row = limit_usage(broker(id)).at(0);
-    EXPECT_NEAR(static_cast<double>(row.used), 300, 6);
+    EXPECT_NEAR(static_cast<double>(*row.used.value()), 300, 6);
     EXPECT_EQ(row.waiting, 3U);
   }
 }

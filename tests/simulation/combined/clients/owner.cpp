@@ -102,10 +102,10 @@ class Owner final : public AmqpClient {
     history_.requests[request_].connection = line_.next_connection();
     line_.send(machine, [this, kind](const ApiCallRef& call) {
       const auto held = std::make_shared<Held>(call);
-      const auto done = [this, kind, call, held](const Result<std::uint64_t>& removed) {
+      const auto done = [this, kind, call, held](const auto& removed) {
         if (!call->answer()) return;
         if (!removed) return pause();
-        history_.requests[request_].count = *removed;
+        history_.requests[request_].count = broker::Figure(*removed).value_or_one();
         complete(kind, scene_.phase);
       };
       kind == Kind::purge ? held->topology.purge(queue_.name, done)

@@ -97,7 +97,7 @@ class QueueRescuer final : public ApiUser {
     line_.send(*machine, [this, request](const ApiCallRef& call) {
       const auto held = std::make_shared<Held>(call);
       held->topology.delete_queue(history_.queues[id_].name, {},
-                                  [this, request, call, held](const Result<std::uint64_t>& done) {
+                                  [this, request, call, held](const Result<broker::Figure>& done) {
                                     if (!call->answer() || !done) return;
                                     history_.requests[request].succeeded_at = world_.now();
                                     must_restore_ = true;
