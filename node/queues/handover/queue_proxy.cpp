@@ -33,7 +33,8 @@ std::vector<ConsumerInfo> QueueProxy::waiting_consumers_after(HolderId& cursor,
   const auto& all = consumers_->all();
   for (auto at = all.upper_bound(cursor); at != all.end() && infos.size() < most; ++at) {
     cursor = at->first;
-    if (at->second.awaits_leader()) infos.push_back({at->second.spec(), false, "waiting"});
+    if (at->second.awaits_leader())
+      infos.push_back({at->second.spec(), false, "waiting_for_leader"});
   }
   return infos;
 }
