@@ -247,12 +247,6 @@ bool QueueDebts::has_debts(metadata::QueueUid uid) const {
                    ServedContents::owed_letters(*queue).may_be_due != 0);
 }
 
-/// A copy that has missed the renaming of a remainder would take commits if it became the leader.
-bool QueueDebts::needs_seal(const metadata::QueueDef& def) const {
-  return has_lasting_transfers(broker_) && AtomicCommit::takes_part(def) &&
-         (metadata::is_remainder(def) || may_remain(def));
-}
-
 bool QueueDebts::must_remain(const metadata::QueueDef& def, bool is_sealed) const {
   const bool knows_debts = def.moves() ? is_sealed : broker_.queues().is_home(def);
   return may_remain(def) && (!knows_debts || has_debts(def.uid));

@@ -51,8 +51,6 @@ class QueueDebts {
 
   /// Whether the deletion of the queue may have to leave a remainder.
   bool may_remain(const metadata::QueueDef& def) const;
-  /// Whether the queue's leader must seal it before a deletion that leaves no remainder.
-  bool needs_seal(const metadata::QueueDef& def) const;
   /// Whether a deletion that is proposed now must leave a remainder.
   bool must_remain(const metadata::QueueDef& def, bool is_sealed) const;
   /// The command that deletes the queue. A remainder keeps the settings that make its dead letters.

@@ -56,14 +56,6 @@ auto ignoring_result(std::function<void()> done) {
   };
 }
 
-/// Returns a function whose last call out of `count` calls `done`.
-std::function<void()> after_all_calls(std::size_t count, std::function<void()> done) {
-  return [left = std::make_shared<std::size_t>(count),
-          last = std::make_shared<std::function<void()>>(std::move(done))] {
-    if (--*left == 0) (*last)();
-  };
-}
-
 }  // namespace
 
 QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth) {
@@ -71,10 +63,17 @@ QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth) {
   return condition.empty && depth.ready > 0 ? QueueError::not_empty : QueueError::none;
 }
 
+/// A node that stops waits for the messages of a remainder from its proposal on.
+QueueDeleter::QueueDeleter(Broker& broker)
+    : broker_(broker),
+      debts_(broker),
+      proposer_(broker, {[this](metadata::QueueUid uid) { return ending_.contains(uid); },
+                         [this](metadata::QueueUid uid) { wind_up(uid); }}) {}
+
 // ---- deleting ----------------------------------------------------------------
 
 void QueueDeleter::end(metadata::QueueUid uid) {
-  if (serves_remainder(uid)) return;
+  if (serves_remainder(broker_, uid)) return;
   ending_.try_emplace(uid, State::closed);
   propose({uid}, ignoring_result({}));
 }
@@ -100,7 +99,7 @@ void QueueDeleter::end_portion(std::uint64_t connection) {
   std::vector<metadata::QueueUid> uids;
   for (std::size_t n = 0; n < kQueuesPerDeletion && !rest.empty(); ++n) {
     const metadata::QueueUid uid = rest.extract(std::prev(rest.end())).value();
-    if (broker_.catalogue().find_queue(uid) != nullptr && !serves_remainder(uid))
+    if (broker_.catalogue().find_queue(uid) != nullptr && !serves_remainder(broker_, uid))
       uids.push_back(uid);
   }
   if (rest.empty())
@@ -230,7 +229,7 @@ void QueueDeleter::judge(bool agreed) {
     // Another deletion may have come first. Only a node-local remainder is discarded from here.
     const bool is_plain = !asked.condition.any() && !queue->def().own;
     if (end.refused == QueueError::none && (asked.condition.any() || is_plain) &&
-        serves_remainder(asked.uid))
+        serves_remainder(broker_, asked.uid))
       end = {QueueError::gone, {}, 0};
     // A queue that has failed since the request began reports neither messages nor consumers.
     if (queue->has_failed()) end.refused = QueueError::home_down;
@@ -248,8 +247,11 @@ void QueueDeleter::judge(bool agreed) {
     (end.refused == QueueError::none ? ended : refused)
         .emplace_back(std::move(asked.done), std::move(end));
   }
-  for (const auto uid : over) close(uid, true);
-  for (const auto& [asked, messages] : plain) close(asked.uid, false);
+  for (const auto uid : over) {
+    hide(uid);
+    broker_.queues().served(uid)->close();
+  }
+  for (const auto& [asked, messages] : plain) hide(asked.uid);
   for (const auto uid : used) tell(uid);  // a waiting client may use any queue at once
   if (!over.empty())
     propose(over, [&log = broker_.log(), lines = std::move(lines),
@@ -259,13 +261,7 @@ void QueueDeleter::judge(bool agreed) {
         result ? line.write(log, actor) : line.write_failed(log, actor, result.error().code);
       for (const auto& [done, end] : ended) done({end.refused, result, end.messages});
     });
-  for (const auto& [asked, messages] : plain)
-    propose(
-        {asked.uid},
-        [done = asked.done, count = messages](const Result<void>& result) {
-          done({QueueError::none, result, count});
-        },
-        true);
+  for (const auto& [asked, messages] : plain) propose_plain(asked.uid, messages, asked.done);
   for (const auto& [done, end] : refused) done(end);
   for (Asked& asked : moved) end_if(asked.uid, asked.condition, std::move(asked.done));
   for (Asked& asked : owing) judge_after_letters(std::move(asked));
@@ -282,12 +278,10 @@ void QueueDeleter::judge_after_letters(Asked asked) {
   });
 }
 
-/// From now on, this node's clients see the queue as deleted. A deletion without a condition need
-/// not refuse the clients of other nodes, whose publishes would get negative confirms.
-void QueueDeleter::close(metadata::QueueUid uid, bool refuses_others) {
+/// From now on, this node's clients see the queue as deleted.
+void QueueDeleter::hide(metadata::QueueUid uid) {
   ending_.try_emplace(uid, State::closed);
   const auto queue = broker_.queues().served(uid);
-  if (refuses_others) queue->close();
   if (VhostRuntime* vhost = broker_.vhost(queue->def().vhost))
     vhost->router.drop_queue(queue->def().name);
 }
@@ -350,11 +344,6 @@ void QueueDeleter::end_after_letters(std::vector<metadata::QueueUid> uids, Propo
   for (const auto uid : owing) debts_.wait(uid, [count_paid](bool) { count_paid(); });
 }
 
-bool QueueDeleter::serves_remainder(metadata::QueueUid uid) const {
-  const auto queue = broker_.queues().served(uid);
-  return queue && metadata::is_remainder(queue->def());
-}
-
 /// Keeps the callers of when_gone() waiting while the messages of a remainder move, because their
 /// clients may read those messages next.
 void QueueDeleter::wind_up(metadata::QueueUid uid) {
@@ -363,82 +352,42 @@ void QueueDeleter::wind_up(metadata::QueueUid uid) {
     winding_up_.erase(uid);
     if (!is_served) return tell(uid);
     renew_waiters(uid);
-    if (!serves_remainder(uid)) return;  // The deletion has yet to be applied.
+    if (!serves_remainder(broker_, uid)) return;  // The deletion has yet to be applied.
     broker_.queues().served(uid)->life_is_over() ? end_unused(uid) : tell(uid);
   });
 }
 
-/// Each command is applied by itself, because its failure must not stop the others.
-void QueueDeleter::propose_sealed(std::vector<metadata::QueueUid> uids,
-                                  const std::set<metadata::QueueUid>& unsealed, bool by_name,
-                                  Proposed done) {
-  const auto outcome = std::make_shared<Result<void>>();
-  // Another deletion or another leader may have come meanwhile.
-  std::erase_if(uids, [&](metadata::QueueUid uid) {
-    const bool is_doubted = serves_remainder(uid) && unsealed.contains(uid);
-    if (ending_.contains(uid) && !is_doubted) return false;
-    const auto* def = broker_.catalogue().find_queue(uid);
-    if (is_doubted || (def != nullptr && !metadata::is_remainder(*def)))
-      *outcome = make_error(Errc::unavailable, "the queue's leader has changed");
-    return true;
+void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed done) {
+  broker_.work().budget().pay(kQueueEndCost * std::ssize(uids));
+  proposer_.propose(uids, [this, uids, done = std::move(done)](const Result<void>& result) {
+    on_proposed(uids, result);
+    done(result);
   });
-  if (uids.empty()) return done(*outcome);
-  std::vector<metadata::Command> commands;
-  const auto remains = [&](const metadata::QueueDef& def) {
-    if (!debts_.must_remain(def, !unsealed.contains(def.uid))) return false;
-    wind_up(def.uid);  // A node that stops waits for the messages of the remainder from now on.
-    return true;
-  };
-  if (const auto* def = broker_.catalogue().find_queue(uids.front()); by_name && def != nullptr)
-    commands.emplace_back(debts_.deletion_of(*def, remains(*def)));
-  else
-    commands = debts_.deletions_of(std::move(uids), remains);
-  const auto count_result =
-      after_all_calls(commands.size(), [outcome, done = std::move(done)] { done(*outcome); });
-  for (const metadata::Command& command : commands)
-    broker_.apply(command, [outcome, count_result](const Result<void>& result) {
-      if (!result && result.error().code != Errc::not_found) *outcome = result;
-      count_result();
-    });
 }
 
-void QueueDeleter::propose(const std::vector<metadata::QueueUid>& uids, Proposed done,
-                           bool by_name) {
-  broker_.work().budget().pay(kQueueEndCost * std::ssize(uids));
-  const auto proposed = [this, uids, by_name, done = std::move(done)](const Result<void>& result) {
-    if (!result) {
-      for (const auto uid : uids)
-        if (const auto found = ending_.find(uid); found != ending_.end()) {
-          found->second = State::stuck;
-          if (const auto queue = broker_.queues().served(uid); queue && by_name) queue->close();
-        }
-      if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
-      arm();
-    }
-    for (const auto uid : uids)
-      if (!result || !serves_remainder(uid)) tell(uid);
-    done(result);
-  };
-  const auto unsealed = std::make_shared<std::set<metadata::QueueUid>>();
-  for (const auto uid : uids)
-    if (const auto* def = broker_.catalogue().find_queue(uid);
-        def != nullptr && debts_.needs_seal(*def))
-      unsealed->insert(uid);
-  if (unsealed->empty()) return propose_sealed(uids, {}, by_name, proposed);
-  const auto count_seal = after_all_calls(unsealed->size(), [=, this] {
-    broker_.work().add([=, this] {
-      propose_sealed(uids, *unsealed, by_name, proposed);
-      return false;
-    });
+/// The queue stays open for the clients of other nodes, whose publishes would get negative
+/// confirms. It is closed only if the deletion has to be proposed again.
+void QueueDeleter::propose_plain(metadata::QueueUid uid, Figure messages, Done done) {
+  broker_.work().budget().pay(kQueueEndCost);
+  proposer_.propose_for_client(uid, [=, this, done = std::move(done)](const Result<void>& result) {
+    if (const auto queue = broker_.queues().served(uid); queue && !result && ending_.contains(uid))
+      queue->close();
+    on_proposed({uid}, result);
+    done({QueueError::none, result, messages});
   });
-  for (const auto uid : std::set(*unsealed)) {
-    const auto on_sealed = [uid, unsealed, count_seal](bool is_sealed) {
-      if (is_sealed) unsealed->erase(uid);
-      count_seal();
-    };
-    const auto queue = broker_.queues().queue(uid);
-    queue ? ServedContents::seal(*queue, on_sealed) : on_sealed(false);
+}
+
+void QueueDeleter::on_proposed(const std::vector<metadata::QueueUid>& uids,
+                               const Result<void>& result) {
+  if (!result) {
+    for (const auto uid : uids)
+      if (const auto found = ending_.find(uid); found != ending_.end())
+        found->second = State::stuck;
+    if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
+    arm();
   }
+  for (const auto uid : uids)
+    if (!result || !serves_remainder(broker_, uid)) tell(uid);
 }
 
 // ---- waiting for a deletion --------------------------------------------------
@@ -458,7 +407,7 @@ bool QueueDeleter::is_orphan(metadata::QueueUid uid) const {
 }
 
 void QueueDeleter::when_gone(metadata::QueueUid uid, std::function<void()> done) {
-  if (state(uid) == State::open && serves_remainder(uid)) wind_up(uid);
+  if (state(uid) == State::open && serves_remainder(broker_, uid)) wind_up(uid);
   if (state(uid) == State::open && !judges(uid)) return done();
   const Millis until = broker_.steady_ms() + kWaitMs;
   waiters_.emplace(uid, Waiter{until, std::move(done)});

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "cluster/metadata/types.h"
 #include "node/broker/deletion/debt_inquiries.h"
+#include "node/broker/deletion/deletion_proposer.h"
 #include "node/broker/deletion/queue_debts.h"
 #include "node/broker/deletion/unseen_copies.h"
 #include "node/broker/deletion/vacancies.h"
@@ -33,7 +34,7 @@ QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth);
 /// possibly at once.
 class QueueDeleter {
  public:
-  explicit QueueDeleter(Broker& broker) : broker_(broker), debts_(broker) {}
+  explicit QueueDeleter(Broker& broker);
 
   QueueDebts& debts() { return debts_; }
   const QueueDebts& debts() const { return debts_; }
@@ -105,13 +106,11 @@ class QueueDeleter {
   void ask_majority();
   void judge(bool agreed);
   void judge_after_letters(Asked asked);
-  void close(metadata::QueueUid uid, bool refuses_others);
-  using Proposed = std::function<void(const Result<void>&)>;
-  /// `by_name`: the answer waits until all nodes know of the deletion, as its client expects.
-  void propose(const std::vector<metadata::QueueUid>& uids, Proposed done, bool by_name = false);
-  void propose_sealed(std::vector<metadata::QueueUid> uids,
-                      const std::set<metadata::QueueUid>& unsealed, bool by_name, Proposed done);
-  bool serves_remainder(metadata::QueueUid uid) const;
+  void hide(metadata::QueueUid uid);
+  using Proposed = DeletionProposer::Done;
+  void propose(const std::vector<metadata::QueueUid>& uids, Proposed done);
+  void propose_plain(metadata::QueueUid uid, Figure messages, Done done);
+  void on_proposed(const std::vector<metadata::QueueUid>& uids, const Result<void>& result);
   void wind_up(metadata::QueueUid uid);
   void renew_waiters(metadata::QueueUid uid);
   void end_after_letters(std::vector<metadata::QueueUid> uids, Proposed done);
@@ -123,6 +122,7 @@ class QueueDeleter {
 
   Broker& broker_;
   QueueDebts debts_;
+  DeletionProposer proposer_;
   DebtInquiries inquiries_{broker_};
   DeletionNotices notices_{broker_};
   Vacancies vacancies_{broker_};
