@@ -28,6 +28,7 @@ constexpr std::array<UseFacts, kMemoryUses> kUses{{
     {"message_groups", 8, 80},
     {"delayed_messages", 64},
     {"fingerprints", 12, 80},
+    {"stream_references", 8, 80},
     {"absent_nodes", 4},
     {"catch_ups", 4},
     {"listings", 8},

@@ -13,24 +13,25 @@
 namespace warren {
 
 enum class MemoryUse : std::uint8_t {
-  connections,       ///< connections, channels and consumers themselves
-  unread_input,      ///< bytes that were read from clients who must wait
-  partial_messages,  ///< bodies that are being received
-  transactions,      ///< messages of open transactions
-  deliveries,        ///< messages and answers that clients have not read
-  unacknowledged,    ///< the records of deliveries that clients have not settled
-  in_flight,         ///< messages on their way to discs and other nodes
-  waiting_messages,  ///< messages without confirms that wait for the end of an outage
-  resident_bodies,   ///< bodies that queues and streams keep in memory
-  message_groups,    ///< the keys of the messages that queues look at ahead of their consumers
-  delayed_messages,  ///< the indexes of exchanges that delay or deduplicate
-  fingerprints,      ///< of the publishes in the deduplication windows of queues
-  absent_nodes,      ///< messages that are kept for nodes that are away
-  catch_ups,         ///< log entries and snapshots for copies that are behind
-  listings,          ///< answers for the tools and the HTTP API
-  definitions,       ///< queues, exchanges, bindings and the state of MQTT
-  store,             ///< the write buffers and the cache of the store
-  log_lines,         ///< lines that wait for the log file
+  connections,        ///< connections, channels and consumers themselves
+  unread_input,       ///< bytes that were read from clients who must wait
+  partial_messages,   ///< bodies that are being received
+  transactions,       ///< messages of open transactions
+  deliveries,         ///< messages and answers that clients have not read
+  unacknowledged,     ///< the records of deliveries that clients have not settled
+  in_flight,          ///< messages on their way to discs and other nodes
+  waiting_messages,   ///< messages without confirms that wait for the end of an outage
+  resident_bodies,    ///< bodies that queues and streams keep in memory
+  message_groups,     ///< the keys of the messages that queues look at ahead of their consumers
+  delayed_messages,   ///< the indexes of exchanges that delay or deduplicate
+  fingerprints,       ///< of the publishes in the deduplication windows of queues
+  stream_references,  ///< the publisher references and stored offsets of streams
+  absent_nodes,       ///< messages that are kept for nodes that are away
+  catch_ups,          ///< log entries and snapshots for copies that are behind
+  listings,           ///< answers for the tools and the HTTP API
+  definitions,        ///< queues, exchanges, bindings and the state of MQTT
+  store,              ///< the write buffers and the cache of the store
+  log_lines,          ///< lines that wait for the log file
 };
 inline constexpr std::size_t kMemoryUses = static_cast<std::size_t>(MemoryUse::log_lines) + 1;
 

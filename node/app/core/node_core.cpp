@@ -1,6 +1,7 @@
 #include "node/app/core/node_core.h"
 
 #include <algorithm>
+#include <map>
 
 #include "cluster/placement/copy_places.h"
 #include "cluster/replica/frame_filler.h"
@@ -73,16 +74,17 @@ void NodeCore::assemble_stack(broker::BrokerOptions options) {
                                 std::bind_front(&Scheduler::defer, &links_.loop)};
   const auto on_failure = std::bind_front(&NodeCore::on_store_failed, this);
   // The broker is made after the groups, and is destroyed before them.
-  auto fingerprints = [this, kept = std::shared_ptr<MemoryAccount>()]() mutable {
-    if (!kept) kept = stack_.broker().memory().shared_account(MemoryUse::fingerprints);
-    return kept.get();
-  };
+  auto accounts =
+      [this, kept = std::map<MemoryUse, std::shared_ptr<MemoryAccount>>()](MemoryUse use) mutable {
+        if (!kept.contains(use)) kept.emplace(use, stack_.broker().memory().shared_account(use));
+        return kept.at(use).get();
+      };
   auto groups = std::make_unique<queue_logs::QueueGroups>(queue_logs::QueueGroups::Links{
       links_.loop, links_.log, turns, identity.self, on_failure,
       membership::Standings([this](raft::NodeId node) { return group_->standings().of(node); }),
       [this](const metadata::QueueDef& def) { return placement_->copy_plan(def); },
       links_.settings.queues.confirm_after == "all-disc", identity.incarnation,
-      links_.instruments.make_copy, std::move(fingerprints)});
+      links_.instruments.make_copy, std::move(accounts)});
   stack_.assemble({env_, links_.store, links_.committer, turns, on_failure, links_.pages},
                   std::move(groups), std::move(options),
                   identity.protection.protocols->outage_wait_ms);

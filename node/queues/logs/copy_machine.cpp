@@ -101,6 +101,7 @@ void CopyMachine::become_stream() {
       [this](std::string_view numbers, std::size_t count) {
         owner_.on_references_dropped(queue_.uid(), numbers, count);
       });
+  stream_->charge_to(queue_.options().stream_references);
 }
 
 void CopyMachine::declare(metadata::QueueType type) {

@@ -27,7 +27,10 @@ QueueGroups::~QueueGroups() = default;
 
 std::unique_ptr<replica::StateMachine> QueueGroups::make_machine(storage::GroupUid uid) {
   CopyOwner& owner = *this;
-  if (links_.fingerprints) options_.fingerprints = links_.fingerprints();
+  if (links_.accounts) {
+    options_.fingerprints = links_.accounts(MemoryUse::fingerprints);
+    options_.stream_references = links_.accounts(MemoryUse::stream_references);
+  }
   auto machine = links_.make_copy ? links_.make_copy(uid, options_, budget_, owner, &changes_)
                                   : std::make_unique<CopyMachine>(uid, options_, budget_, owner, &changes_);
   copies_[uid].followed.reset();

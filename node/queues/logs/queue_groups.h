@@ -3,6 +3,7 @@
 // each group has. The broker hears who leads; what it appends is proposed at the end of the turn.
 
 #include "base/clock.h"
+#include "base/memory/node_memory.h"
 #include "cluster/membership/standing.h"
 #include "cluster/replica/replica_node.h"
 #include "node/queues/logs/confirm_options.h"
@@ -50,8 +51,8 @@ class QueueGroups : private broker::CopyOwner {
     std::uint64_t incarnation{0};
     /// Empty, unless a simulator's oracle reads along in a subclass of CopyMachine.
     CopyFactory make_copy{};
-    /// Returns the account of the copies' fingerprints, and keeps it alive. It may be empty.
-    std::function<MemoryAccount*()> fingerprints{};
+    /// Returns an account for the copies, and keeps it alive. It may be empty.
+    std::function<MemoryAccount*(MemoryUse)> accounts{};
   };
   explicit QueueGroups(Links links);
   ~QueueGroups() override;

@@ -26,6 +26,7 @@ struct QueueOptions {
   std::int64_t net_ticktime_ms{defaults::kNetTicktimeS * 1000};
   std::uint32_t look_ahead_messages{1 << 20};  ///< whose keys a queue with message groups may know
   MemoryAccount* fingerprints{nullptr};    ///< counts those of the copies; null = they have no share of a budget
+  MemoryAccount* stream_references{nullptr};  ///< likewise
 };
 
 }  // namespace warren::broker

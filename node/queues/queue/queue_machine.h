@@ -44,6 +44,7 @@ class QueueMachine final : public replica::StateMachine {
                CopyOwner& owner)
       : uid_(uid), options_(options), budget_(budget), owner_(owner) {}
 
+  const QueueOptions& options() const { return options_; }
   bool followers_wait() const override { return false; }
   void apply(const replica::Command& command) override;
   bool unfinished() const override { return ledger_ && ledger_->recorded().unfinished; }

@@ -19,7 +19,8 @@ bool needs_keeping_record(const StreamIndex& index, std::size_t coming);
 /// Requires: the feature flag `lasting_transfers`.
 std::string keeping_record();
 /// Whether a leader must refuse the record with the reason `maxlen`, because it would add a
-/// reference beyond kPublisherReferencesMax. Restored messages are exempt.
+/// reference beyond kPublisherReferencesMax, or one beyond TrackedNumbers::kMost while the node has
+/// no memory for references. Restored messages are exempt.
 bool exceeds_references(const StreamIndex& index, const MessageView& record);
 /// Call after a cut. Above the usual number, it forgets the references that have no messages left.
 void forget_references_without_messages(StreamIndex& index);

@@ -179,11 +179,15 @@ std::size_t StreamIndex::mean_entry_bytes(LogIndex entry) const {
   return at == blocks_.end() ? 0 : at->bytes / at->entries;
 }
 
+std::size_t StreamIndex::reference_bytes() const {
+  return offsets_.memory_bytes() + sequences_.memory_bytes() + fences_.memory_bytes() +
+         offsets_.erasures.memory_bytes();
+}
+
 std::size_t StreamIndex::memory_bytes() const {
   return sizeof *this + blocks_.size() * sizeof(Block) + segments_.size() * sizeof(Segment) +
          chunks_.memory_bytes() + repeats_.transfers.memory_bytes() +
-         repeats_.received.memory_bytes() + offsets_.memory_bytes() + sequences_.memory_bytes() +
-         fences_.memory_bytes() + offsets_.erasures.memory_bytes() +
+         repeats_.received.memory_bytes() + reference_bytes() +
          (follow_ ? follow_->outbox().memory_bytes() : 0);
 }
 

@@ -10,6 +10,15 @@
 namespace warren::broker {
 
 void StreamMachine::apply(const replica::Command& command) {
+  apply_record(command);
+  charge_references();
+}
+
+void StreamMachine::charge_references() {
+  if (MemoryAccount* account = index_->account()) charge_.set(*account, index_->reference_bytes());
+}
+
+void StreamMachine::apply_record(const replica::Command& command) {
   raft::Slice body = command.body;
   if (!body.tail.empty()) {
     const auto head = decode_chunk(body.bytes);
@@ -96,12 +105,16 @@ void StreamMachine::checkpoint(replica::RowSink& rows) {
     else
       rows.erase(key);
   }
+  charge_references();
 }
 
 Result<void> StreamMachine::restore(const replica::RowSource& rows, raft::Index) {
+  MemoryAccount* const account = index_->account();
   index_ = std::make_shared<StreamIndex>();
+  index_->set_account(account);
   auto read = rows.each(
       [&](std::string_view key, std::string_view value) { return index_->restore(key, value); });
+  charge_references();
   return read ? index_->restored() : read;
 }
 

@@ -34,6 +34,8 @@ class StreamMachine final : public replica::StateMachine {
   Result<void> restore(const replica::RowSource& rows, raft::Index index) override;
 
   const std::shared_ptr<StreamIndex>& index() const { return index_; }
+  /// Counts the references and stored offsets in the account, which outlives the machine.
+  void charge_to(MemoryAccount* account) { index_->set_account(account); }
   /// The listener hears of each chunk that readers can get.
   void set_listener(std::weak_ptr<StreamCopyListener> listener) { listener_ = std::move(listener); }
   /// The leader supplies the answers of is_read_on().
@@ -42,6 +44,8 @@ class StreamMachine final : public replica::StateMachine {
   }
 
  private:
+  void apply_record(const replica::Command& command);
+  void charge_references();
   void follow(std::string_view step, LogIndex entry);
   void track(StreamRecord kind, std::string_view reference, std::optional<std::uint64_t> value,
              LogIndex entry, std::uint64_t arrived_ms = 0);
@@ -51,6 +55,7 @@ class StreamMachine final : public replica::StateMachine {
   std::weak_ptr<StreamCopyListener> listener_;
   std::function<bool(raft::NodeId)> is_read_on_;
   std::shared_ptr<StreamIndex> index_{std::make_shared<StreamIndex>()};
+  MemoryCharge charge_;
 };
 
 }  // namespace warren::broker

@@ -11,16 +11,23 @@ namespace {
 constexpr std::uint8_t kTrackedRowVersion = 1;
 constexpr char kSequenceRows = 'w';
 constexpr std::ptrdiff_t kDroppedAtOnce = 100;
+
+std::size_t excess_bytes_of(std::string_view reference) {
+  constexpr std::size_t kTypicalBytes = 32;
+  return reference.size() - std::min(reference.size(), kTypicalBytes);
+}
 }  // namespace
 
 std::size_t TrackedNumbers::set(std::string_view reference, std::optional<std::uint64_t> value,
                                 std::uint64_t entry, std::uint64_t arrived_ms) {
   if (!changed_.contains(reference)) changed_.emplace(reference);
   if (const auto found = all_.find(reference); found != all_.end()) {
-    if (value)
+    if (value) {
       found->second = {*value, entry, arrived_ms};
-    else
+    } else {
+      long_name_bytes_ -= excess_bytes_of(reference);
       all_.erase(found);
+    }
     return 0;
   }
   if (!value) return 0;
@@ -35,8 +42,12 @@ std::size_t TrackedNumbers::set(std::string_view reference, std::optional<std::u
     std::ranges::nth_element(by_age, by_age.begin() + kDroppedAtOnce, {},
                              [](const auto& at) { return at->second.entry; });
     by_age.resize(kDroppedAtOnce);
-    for (const auto at : by_age) changed_.insert(std::move(all_.extract(at).key()));
+    for (const auto at : by_age) {
+      long_name_bytes_ -= excess_bytes_of(at->first);
+      changed_.insert(std::move(all_.extract(at).key()));
+    }
   }
+  long_name_bytes_ += excess_bytes_of(reference);
   all_.emplace(reference, Number{*value, entry, arrived_ms});
   return full ? static_cast<std::size_t>(kDroppedAtOnce) : 0;
 }
@@ -53,7 +64,7 @@ std::uint64_t TrackedNumbers::arrived_ms(std::string_view reference) const {
 
 std::size_t TrackedNumbers::memory_bytes() const {
   constexpr std::size_t kEach = 128;  // a node of the map, and a typical reference
-  return (all_.size() + changed_.size()) * kEach;
+  return (all_.size() + changed_.size()) * kEach + long_name_bytes_;
 }
 
 void TrackedNumbers::add_changed_rows(Rows& rows) {
@@ -79,7 +90,8 @@ Result<void> TrackedNumbers::restore(std::string_view key, std::string_view valu
   constexpr std::size_t kKeyMax = 256;
   if (!in.ok() || !in.at_end() || key.size() > kKeyMax)
     return make_error(Errc::corruption, "stream checkpoint: damaged row");
-  all_.insert_or_assign(std::string(key.substr(1)), number);
+  if (all_.insert_or_assign(std::string(key.substr(1)), number).second)
+    long_name_bytes_ += excess_bytes_of(key.substr(1));
   return {};
 }
 

@@ -49,6 +49,7 @@ class TrackedNumbers {
  private:
   char prefix_;
   All all_;
+  std::size_t long_name_bytes_{0};  ///< by which the references in `all_` exceed a typical one
   std::set<std::string, std::less<>> changed_;
 };
 
