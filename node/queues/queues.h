@@ -176,6 +176,10 @@ class Queues final : public QueueHost,
   bool keeps_held_letters(metadata::QueueUid uid) const override {
     return links_.owner.keeps_held_letters(uid);
   }
+  std::string route_of_due(QueueEndpoint& queue, Position position,
+                           const MessageView& message) override {
+    return sender_.route_of_due(queue, position, message);
+  }
   void dead_letter_kept(QueueEndpoint& queue, const Delivery& message,
                         DeathReason reason) override {
     sender_.send_kept(queue, message, reason);

@@ -6,6 +6,7 @@
 
 #include "cluster/metadata/remainder.h"
 #include "node/queues/letter_run.h"
+#include "node/queues/queue/delays/stored_route.h"
 #include "node/queues/queue/queue.h"
 #include "node/queues/queues.h"
 
@@ -42,6 +43,14 @@ void note_held(Outbox::LetterRoutes& routes, Position position, const Departure&
   for (const auto& target : way.targets)
     if (std::ranges::binary_search(way.held, target->def().uid))
       routes.awaited.add(position, target->def().uid);
+}
+
+std::vector<TargetLines::Stop> stops_of(const Departure& way) {
+  std::vector<TargetLines::Stop> stops;
+  stops.reserve(way.targets.size());
+  for (const auto& target : way.targets)
+    stops.push_back({line_of(target->def(), way), target->def().uid});
+  return stops;
 }
 
 /// Null for a letter without a number. One that is sent only once needs none, unless the next
@@ -147,6 +156,15 @@ void TransferSender::send_kept(QueueEndpoint& queue, const Delivery& message, De
   collect(def, LetterStrategy::kept, message, way, lacks_route || must_wait);
 }
 
+std::string TransferSender::route_of_due(QueueEndpoint& queue, Position position,
+                                         const MessageView& message) {
+  const Delivery due{.position = position, .message = message};
+  StoredRoute route{false, stops_of(owner_.depart(queue, due, DeathReason::expired, false))};
+  work_.budget().pay(std::ssize(route.stops) * kLetterTargetCost);
+  std::ranges::sort(route.stops, {}, &TargetLines::Stop::target);
+  return route.stops.empty() ? std::string() : route.encode();
+}
+
 bool TransferSender::send_parcel(metadata::QueueUid source, const Delivery& message,
                                  const ParcelAttempt& attempt) {
   constexpr WorkUnits kParcelCost = 2'000, kParcelBytesPerUnit = 4;
@@ -248,13 +266,9 @@ bool TransferSender::leave_out_waiting(const metadata::QueueDef& source, Positio
     way.targets.clear();
     return true;
   }
-  std::vector<TargetLines::Stop> route;
-  route.reserve(way.targets.size());
-  for (const auto& target : way.targets)
-    route.push_back({line_of(target->def(), way), target->def().uid});
   // A delayed message outlives the deletion of all its queues. An exchange that deduplicates must
   // keep its publishers' order instead, and only the queue of such an exchange has arguments.
-  lines->set_route(position, std::move(route), !reached_some && source.arguments.empty());
+  lines->set_route(position, stops_of(way), !reached_some && source.arguments.empty());
   work_.budget().pay(std::ssize(way.targets) * kLetterTargetCost);
   const Millis now = clock_.steady_ms();
   bool must_wait = false;

@@ -46,6 +46,8 @@ class TransferSender {
   /// Sends a dead letter at least once. The source queue keeps the message until it is told that
   /// the dead letter has arrived.
   void send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
+  /// As QueueHost::route_of_due.
+  std::string route_of_due(QueueEndpoint& queue, Position position, const MessageView& message);
   /// As QueueHost::send_parcel.
   bool send_parcel(metadata::QueueUid source, const Delivery& message,
                    const ParcelAttempt& attempt);

@@ -59,7 +59,6 @@ std::optional<Position> DelaySchedule::take_next_due() {
   const DelayPlace place = next->place;
   move_to(DelayStage::routing, place);
   lines().add(place.position(), place.due_ms(), state_.ledger.failures(place.position()).headers);
-  state_.outbox().decide(place.position());
   return place.position();
 }
 
@@ -89,12 +88,28 @@ void DelaySchedule::pump() {
   log_remembered();
 }
 
+/// The route is logged with the decision, so every leader sends the message to the same queues.
+/// Routing needs the message in memory, and the latest bindings.
+void DelaySchedule::decide_ahead() {
+  for (Outbox& outbox = state_.outbox(); decided_ < due_.size(); ++decided_) {
+    const Position p = due_[decided_];
+    if (!outbox.lacks_decision(p)) continue;
+    if ((decided_ != 0 && !state_.has_time()) || sender_.awaits_metadata()) return;
+    const Run* const run = state_.ledger.open(state_.side, p);
+    if (run == nullptr) return;
+    const MessageView message(run->block->data() + run->base + state_.side.offset);
+    outbox.decide(p, state_.host.route_of_due(state_.queue, p, message));
+    lines().adopt_route(p, state_.ledger.failures(p).headers);
+    state_.pay(kDueMessageCost);
+  }
+}
+
 /// The lines go first, so that they end. Returns false if no message can be sent now.
 bool DelaySchedule::send_next() {
-  const auto wait_for = [this](const auto& positions) {
+  const auto wait_for = [this](const auto& positions, std::size_t first = 0) {
     state_.waits = true;
-    const std::size_t count = std::min<std::size_t>(positions.size(), kReadAhead);
-    for (std::size_t n = 0; n < count; ++n) read_ahead(positions[n]);
+    const std::size_t end = std::min<std::size_t>(positions.size(), first + kReadAhead);
+    for (std::size_t n = first; n < end; ++n) read_ahead(positions[n]);
     return false;
   };
   if (const auto again = lines().next(state_.now_steady, 1); !again.empty())
@@ -106,8 +121,11 @@ bool DelaySchedule::send_next() {
     due_.push_back(*next);
   }
   if (due_.empty()) return false;
-  if (!send_due(due_.front())) return wait_for(due_);
+  decide_ahead();
+  if (decided_ == 0) return wait_for(due_);
+  if (!send_due(due_.front())) return wait_for(due_) || wait_for(due_, decided_);
   due_.pop_front();
+  --decided_;
   return true;
 }
 
@@ -115,7 +133,8 @@ bool DelaySchedule::send_next() {
 /// if the leadership is about to move, or if the decision has not been committed.
 bool DelaySchedule::send_due(Position p) {
   Outbox& outbox = state_.outbox();
-  const auto due = outbox.open(p, outbox.decide(p), reader_.open(p), state_.side);
+  const TransferId id = state_.leads ? state_.ledger.failures(p).transfer_at(p) : TransferId{};
+  const auto due = outbox.open(p, id, reader_.open(p), state_.side);
   if (!due || state_.host.holds_back(state_.queue) || sender_.awaits_metadata()) return false;
   if (!sender_.lists(p)) {  // Otherwise a queue has refused it.
     const Held held = state_.held_of(due->message, p, 0, due->is_logged);
@@ -158,6 +177,7 @@ void DelaySchedule::dispose(Remains& remains) {
   index_.dispose(remains);
   remembered_.dispose(remains);
   due_.clear();
+  decided_ = 0;
   charge_.clear();
 }
 

@@ -95,6 +95,7 @@ class DelaySchedule {
   std::size_t under_way() const { return state_.outbox().under_way(TransferKind::due); }
   std::optional<Position> take_next_due();
   void move_to(DelayStage stage, DelayPlace place);
+  void decide_ahead();
   bool send_next();
   bool send_due(Position p);
   void remember(const MessageView& m);
@@ -113,6 +114,7 @@ class DelaySchedule {
   const Millis inherited_at_ms_{state_.host.wall_ms()};
   /// The next messages to send, in order; bodies are being read.
   boost::container::deque<Position> due_;
+  std::size_t decided_{0};  ///< the first messages of `due_` that need no decision any more
   RememberedKeys remembered_;
   MemoryCharge charge_;
   std::vector<std::string> to_remember_;  ///< the records of this turn's keys

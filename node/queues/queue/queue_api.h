@@ -493,6 +493,8 @@ class TransferHost {
   /// Sends a parcel to the targets that lack it. Queue::on_dead_letter answers, and never inside this call. The host may
   /// publish to the calling queue. Returns false if the queue must try again in a later turn.
   virtual bool send_parcel(QueueEndpoint&, const Delivery& /*parcel*/, const ParcelAttempt&) { return false; }
+  /// Returns the encoded StoredRoute of a due message by the present bindings, or no bytes if it goes to no queue.
+  virtual std::string route_of_due(QueueEndpoint&, Position, const MessageView&) { return {}; }
   /// Counts the fingerprints of deduplication windows; null = they have no share of a budget. Outlives the queue.
   virtual MemoryAccount* fingerprints_account() { return nullptr; }
 };

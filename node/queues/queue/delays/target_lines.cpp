@@ -73,8 +73,12 @@ std::uint64_t TargetLines::owed_to(std::uint64_t queue_uid) const {
 }
 
 void TargetLines::add(Position p, Millis due_ms, std::string_view stored_route) {
-  Message& message = messages_[p];
-  message.due_ms = due_ms;
+  messages_[p].due_ms = due_ms;
+  adopt_route(p, stored_route);
+}
+
+void TargetLines::adopt_route(Position p, std::string_view stored_route) {
+  Message& message = messages_.at(p);
   auto stored = StoredRoute::decode(stored_route);
   if (!stored) return;
   replace_route(message, std::move(stored->stops));

@@ -48,6 +48,8 @@ class TargetLines {
   // ---- for the owner
   /// `stored_route` is what route_to_store() returned to a former leader, or empty.
   void add(Position p, Millis due_ms, std::string_view stored_route);
+  /// Limits the first attempt to the queues of that route, unless it is empty.
+  void adopt_route(Position p, std::string_view stored_route);
   void begin_attempt(Position p) { messages_.at(p).is_under_way = true; }
   /// The message has not reached all its targets.
   void end_attempt(Position p);
@@ -97,7 +99,7 @@ class TargetLines {
     bool is_under_way{false};
     bool takes_new_targets{true};
     bool has_arrived{false};   ///< in some queue
-    bool is_inherited{false};  ///< `route` is a former leader's, and no attempt has used it yet
+    bool is_inherited{false};  ///< `route` is from the log, and no attempt has used it yet
   };
   struct Line {
     std::set<DueIndex::Entry> waiting;

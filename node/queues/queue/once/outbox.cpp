@@ -64,9 +64,17 @@ TransferId Outbox::decide(const Held& held, DeathReason reason) {
   return numbers_.decide(held.position, std::move(mark));
 }
 
-TransferId Outbox::decide(Position p) {
-  if (!state_.leads || !state_.ledger.logged(p)) return {};
-  return numbers_.decide(p, state_.ledger.failures(p));
+bool Outbox::lacks_decision(Position p) const {
+  return state_.leads && state_.ledger.logged(p) && !state_.ledger.failures(p).transfer_at(p);
+}
+
+/// A restore or a standby may have brought a route already.
+void Outbox::decide(Position p, std::string route) {
+  codec::Returns mark = state_.ledger.failures(p);
+  if (!route.empty() && !StoredRoute::decode(mark.headers) &&
+      has_room_for(route, 0, StoredRoute::kMark.size()))
+    mark.headers = std::move(route);
+  numbers_.decide(p, std::move(mark));
 }
 
 void Outbox::inherit(const codec::ReturnedRun& run) {
@@ -180,6 +188,13 @@ std::map<metadata::QueueUid, std::uint64_t> Outbox::debts(TransferKind kind) con
   return debts;
 }
 
+/// The route would replace `stored` bytes, and `fixed` bytes of it are needed without any target.
+bool Outbox::has_room_for(std::string_view route, std::size_t stored, std::size_t fixed) const {
+  const std::size_t share = std::max(
+      kShortRouteBytes, kSharedRouteBytes / (state_.unready.count<MessageState::dying>() + 1));
+  return route.size() <= kAddedHeadersBytesMax && route.size() <= std::max(stored, fixed + share);
+}
+
 void Outbox::log_route(Position p, TransferKind kind) {
   codec::Returns mark = state_.ledger.failures(p);
   std::string route, revocation(StoredRoute::kMark);
@@ -192,11 +207,7 @@ void Outbox::log_route(Position p, TransferKind kind) {
     if (!letter.awaited.empty()) route = letter.encode();
     revocation = LetterRoute{{}, added}.encode();
   }
-  const std::size_t share = std::max(
-      kShortRouteBytes, kSharedRouteBytes / (state_.unready.count<MessageState::dying>() + 1));
-  const bool fits = route.size() <= kAddedHeadersBytesMax &&
-                    route.size() <= std::max(mark.headers.size(), revocation.size() + share);
-  if (route.empty() || !fits) {
+  if (route.empty() || !has_room_for(route, mark.headers.size(), revocation.size())) {
     if (!mark.headers.starts_with(StoredRoute::kMark)) return;
     route = std::move(revocation);
   }

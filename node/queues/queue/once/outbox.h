@@ -9,6 +9,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/message/transfer_ways.h"
@@ -78,8 +80,10 @@ class Outbox {
   /// Returns the number of a dead letter, and logs its death if the number is new. Some dead
   /// letters get no number.
   TransferId decide(const Held& held, DeathReason reason);
-  /// The same for a due message.
-  TransferId decide(Position p);
+  /// Whether a due message must get a number before it leaves, and has none yet.
+  bool lacks_decision(Position p) const;
+  /// Numbers such a message. Its encoded route is logged in the same mark, if it fits.
+  void decide(Position p, std::string route);
   /// For the decisions that the caller logs together with their messages.
   TransferNumbers& numbers() { return numbers_; }
   /// A former leader has decided these transfers.
@@ -141,6 +145,7 @@ class Outbox {
 
   Pending& pending();
   bool gives_number(const Held& held) const;
+  bool has_room_for(std::string_view route, std::size_t stored, std::size_t fixed) const;
   void begin_attempt(Position p, TransferKind kind);
 
   QueueState& state_;
