@@ -307,6 +307,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   std::shared_ptr<QueueEndpoint> find_vacancy(metadata::QueueUid uid) override { return queue_deleter_.vacancies().find(uid); }
   void may_owe(metadata::QueueUid uid) override { queue_deleter_.inquiries().note_debtor(uid); }
   bool may_have_missed_deletion(const metadata::QueueDef& def) const override { return queue_deleter_.notices().may_have_missed(def); }
+  bool is_counted_by_deletion(metadata::QueueUid uid) const override { return queue_deleter_.notices().is_counted(uid); }
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
   PublishDigest digest_of(const MessageView& message, PublisherTraits traits) const override {

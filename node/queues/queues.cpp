@@ -21,6 +21,17 @@ constexpr std::uint64_t kShares = 8;
 /// a crash they would have no owner.
 bool is_logged(const metadata::QueueDef& def) { return def.durable && !def.exclusive; }
 
+/// Whether the messages may be lost to their source once they are taken. Dead letters and due
+/// messages would end with their target anyway.
+bool is_move(const PublishBatch& batch, std::span<const RecordRef> records) {
+  if (!batch.terms) return batch.traits.role == PublisherTraits::Role::mover;
+  if (batch.terms->commit) return false;
+  if (batch.traits.role == PublisherTraits::Role::mover) return true;
+  return batch.terms->transfer && !records.empty() &&
+         (MessageView(batch.block->data() + records.front().offset).flags() &
+          (kDeadLettered | kHasSource)) == 0;
+}
+
 }  // namespace
 
 Queues::Queues(const Links& links)
@@ -71,6 +82,8 @@ bool Queues::is_standby() const { return links_.owner.site_role() == metadata::S
 bool Queues::refuses_client(const metadata::QueueDef& def, const PublishBatch& batch,
                             std::span<const RecordRef> records) const {
   if (links_.owner.may_have_missed_deletion(def)) [[unlikely]]
+    return true;
+  if (is_move(batch, records) && links_.owner.is_counted_by_deletion(def.uid)) [[unlikely]]
     return true;
   if (links_.owner.site_role() == metadata::SiteRole::primary) [[likely]]
     return false;

@@ -64,6 +64,8 @@ class QueuesOwner {
   /// Whether the deletion of the queue was about to be proposed, and this node cannot know the
   /// outcome.
   virtual bool may_have_missed_deletion(const metadata::QueueDef& def) const = 0;
+  /// Whether a deletion has counted the queue lately, and may still be committed.
+  virtual bool is_counted_by_deletion(metadata::QueueUid uid) const = 0;
   /// Nobody needs the queue any more: it may be deleted.
   virtual void unused(metadata::QueueUid uid) = 0;
   /// Whether the deletion of the queue waits for its dead letters.

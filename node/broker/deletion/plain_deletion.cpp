@@ -43,9 +43,15 @@ struct PlainDeletion {
   DeleteIf condition;
   QueueDeleter::Done done;
   std::string name{queue->def().name};
-  int leaders_left{3};  ///< the further leaders that are asked for the debts
+  int restarts_left{3};  ///< how often the deletion may start again
+
+  /// A queue whose condition is checked is closed instead, and a node-local one ends at once.
+  bool needs_notice() const {
+    return has_lasting_transfers(broker) && !condition.any() && !queue->def().own;
+  }
 
   void start() const {
+    if (needs_notice()) broker.queue_deleter().notices().announce_count(queue->def());
     queue->ask_depth([self = *this](const Asked<QueueDepth>& depth) {
       if (depth.error == QueueError::none || self.refusal(depth) != QueueError::none)
         return self.on_depth(depth, depth.value.ready);
@@ -76,6 +82,10 @@ struct PlainDeletion {
     if (const QueueError refused = refusal(depth); refused != QueueError::none)
       return done({refused, {}, messages});
     const metadata::QueueDef& def = queue->def();
+    // The question may have waited for a leader.
+    if (depth.error == QueueError::none && needs_notice() && restarts_left != 0 && is_listed() &&
+        !broker.queue_deleter().notices().is_count_recent(def.uid))
+      return PlainDeletion{broker, queue, condition, done, name, restarts_left - 1}.start();
     if (has_lasting_transfers(broker) && def.outlasts_clients() && !metadata::is_remainder(def) &&
         broker.queues().faults().is_out_of_service(def.uid))
       return broker.apply(
@@ -99,7 +109,7 @@ struct PlainDeletion {
     if (depth.error == QueueError::home_down || !may_await_letters(broker, def.uid))
       return propose(messages, false);
     await_debts(broker, def, [self = *this, messages](bool is_served) mutable {
-      const bool asks_again = !is_served && self.is_listed() && self.leaders_left-- != 0;
+      const bool asks_again = !is_served && self.is_listed() && self.restarts_left-- != 0;
       asks_again ? self.start() : self.propose(messages, false);
     });
   }

@@ -24,6 +24,9 @@ namespace {
 using Members = std::set<std::uint64_t>;
 
 constexpr Bound<std::size_t> kCheckedQueuesPerSlice{"queues checked for unseen copies", 256, 1};
+constexpr Bound<Millis> kNoticeLifeMs{"life of a deletion's notice", 60'000, 30'000};
+/// Moves wait for this time after a deletion that has failed. Only time with a lease counts.
+constexpr Bound<Millis> kCountLifeMs{"life of a count's notice", 10'000, 4'000};
 
 std::vector<std::uint64_t> holders_of(const metadata::QueueDef& queue) {
   if (!queue.moves()) return {queue.home};
@@ -178,7 +181,26 @@ struct Proposal {
 
 }  // namespace
 
+/// The notice is a DeleteQueue without a name, because one with a name is an inquiry.
+void DeletionNotices::announce_count(const metadata::QueueDef& queue) {
+  const metadata::Command notice = metadata::DeleteQueue{"", "", queue.uid};
+  note(notice);
+  pipe::DebtQuestions peers(broker_.pipes());
+  for (const auto holder : holders_of(queue))
+    if (holder != 0 && holder != broker_.options().self)
+      peers.ask(holder, metadata::encode_command(notice), [](auto) {});
+}
+
+bool DeletionNotices::is_count_recent(metadata::QueueUid uid) const {
+  const auto notice = counted_.find(uid);
+  return notice != counted_.end() && broker_.steady_ms() - notice->second < kCountLifeMs / 2;
+}
+
 bool DeletionNotices::note(const metadata::Command& deletion) {
+  if (const auto* one = std::get_if<metadata::DeleteQueue>(&deletion); one && one->name.empty()) {
+    counted_[one->uid] = broker_.steady_ms();
+    return true;
+  }
   const auto* vhost = std::get_if<metadata::DeleteVhost>(&deletion);
   const auto* queues = std::get_if<metadata::DeleteQueues>(&deletion);
   if (vhost != nullptr) vhosts_[vhost->name] = broker_.steady_ms();
@@ -194,9 +216,13 @@ bool DeletionNotices::is_cut_off() const {
 }
 
 void DeletionNotices::tick() {
-  constexpr Millis kProposalLifeMs = 60'000;
-  if (!broker_.env().freshness().is_current) return;
-  const Millis oldest = broker_.steady_ms() - kProposalLifeMs;
+  const Millis now = broker_.steady_ms();
+  if (!broker_.env().freshness().is_current) {
+    for (auto& [uid, since] : counted_) since = now;
+    return;
+  }
+  std::erase_if(counted_, [now](const auto& notice) { return now - notice.second > kCountLifeMs; });
+  const Millis oldest = now - kNoticeLifeMs;
   std::erase_if(queues_, [oldest](const auto& notice) { return notice.second < oldest; });
   std::erase_if(vhosts_, [&](const auto& notice) {
     return notice.second < oldest || broker_.catalogue().find_vhost(notice.first) == nullptr;

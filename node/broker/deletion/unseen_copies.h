@@ -16,14 +16,24 @@ namespace warren::broker {
 class Broker;
 
 /// The queues and virtual hosts whose deletion was about to be proposed when this node was last
-/// asked. They take no messages while the node may have missed that deletion.
+/// asked. They take no messages while the node may have missed that deletion. An earlier notice
+/// says that a deletion is about to count a queue, which then takes no moved messages.
 class DeletionNotices {
  public:
   explicit DeletionNotices(Broker& broker) : broker_(broker) {}
 
-  /// Returns false unless the command is a DeleteQueues or a DeleteVhost.
+  /// Tells all nodes with copies of the queue that a deletion counts it. A later question through
+  /// the same pipe arrives after that notice.
+  void announce_count(const metadata::QueueDef& queue);
+  /// Returns false if the command is no notice.
   bool note(const metadata::Command& deletion);
-  void forget(metadata::QueueUid uid) { queues_.erase(uid); }
+  void forget(metadata::QueueUid uid) {
+    queues_.erase(uid);
+    counted_.erase(uid);
+  }
+  bool is_counted(metadata::QueueUid uid) const { return counted_.contains(uid); }
+  /// Whether the notice of a count will last long enough for a proposal.
+  bool is_count_recent(metadata::QueueUid uid) const;
   bool may_have_missed(const metadata::QueueDef& queue) const {
     return (queues_.contains(queue.uid) || vhosts_.contains(queue.vhost)) && is_cut_off();
   }
@@ -35,7 +45,7 @@ class DeletionNotices {
 
   Broker& broker_;
   /// The steady times of the notices.
-  std::map<metadata::QueueUid, Millis> queues_;
+  std::map<metadata::QueueUid, Millis> queues_, counted_;
   std::map<std::string, Millis> vhosts_;
 };
 

@@ -59,19 +59,20 @@ void StreamQueue::purge(const PendingRequest&, std::function<void(Asked<std::uin
   done({0, QueueError::unsupported});
 }
 
+/// A deletion must count the messages that await their commit, because they will be confirmed.
 QueueDepth StreamQueue::depth() const {
   if (over()) return {};
-  return {index_->messages(), readers_.subscribed() + lent_.all().size()};
+  const std::uint64_t uncommitted = waiting_.empty() ? 0 : next_ - std::min(next_, index_->next());
+  return {index_->messages() + uncommitted, readers_.subscribed() + lent_.all().size()};
 }
 
 QueueStats StreamQueue::stats() const {
   QueueStats stats;
   stats.counters = counters_;
   if (over()) return stats;
-  const QueueDepth now = depth();
-  stats.ready = stats.persistent = now.ready;
+  stats.ready = stats.persistent = index_->messages();
   stats.ready_bytes = stats.persistent_bytes = stats.stored_bytes = index_->bytes();
-  stats.consumers = now.consumers;
+  stats.consumers = depth().consumers;
   stats.memory_bytes = sizeof *this + index_->memory_bytes() + readers_.cache().memory_bytes();
   stats.idle_since = idle_since_;
   stats.progress = {index_->first_ms(), Stall::none, Parking::stream};
