@@ -59,14 +59,18 @@ std::optional<shovel::StreamStart> PlaceRecord::open(const std::string& job,
     is_proposed_ = false;
     pass_ = {stream, tenure};
     pass_.oldest_tenure = find_oldest_tenure();
-    return shovel::StreamStart{tenure, place_in_record(record)};
+    since_ms_ = integer_in(record, "since_ms");
+    return shovel::StreamStart{tenure, place_in_record(record), since_ms_};
   }
-  if (!std::exchange(is_proposed_, true)) pass_ = {stream, new_tenure()};
   const auto place =
       has_job && !is_own && ended_tenure_ == 0 ? place_in_record(record) : std::nullopt;
+  if (!std::exchange(is_proposed_, true)) {
+    pass_ = {stream, new_tenure()};
+    since_ms_ = place ? integer_in(record, "since_ms") : broker_.env().wall_ms();
+  }
   store(place, false);
   if (stream != 0) return std::nullopt;
-  return shovel::StreamStart{pass_.tenure, place};
+  return shovel::StreamStart{pass_.tenure, place, since_ms_};
 }
 
 /// Tenures ascend with the time, and differ between two shovels that begin together.
@@ -103,6 +107,7 @@ void PlaceRecord::store(const std::optional<shovel::StreamPlace>& place, bool at
   if (!at_once && broker_.steady_ms() < due_at_) return;
   boost::json::object fields{
       {"job", job_},
+      {"since_ms", since_ms_},
       {"pass",
        boost::json::object{{"stream", pass_.stream}, {"tenure", pass_.tenure}, {"epoch", epoch_}}}};
   if (place) {

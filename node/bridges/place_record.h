@@ -48,6 +48,7 @@ class PlaceRecord {
   bool is_proposed_{false};  ///< the record has not been seen with `pass_` yet
   std::uint64_t ended_tenure_{0};
   std::uint64_t epoch_{0};  ///< of the site, when the pass was opened
+  Millis since_ms_{0};      ///< see StreamStart
   Millis due_at_{0};
 };
 

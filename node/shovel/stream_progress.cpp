@@ -25,6 +25,19 @@ std::optional<StreamPlace> stream_place_of(const Incoming& message) {
   return StreamPlace{*offset, static_cast<std::uint32_t>(split_mix(hash)), std::nullopt};
 }
 
+/// A starting point that skips nothing of what the configured one has meant at `since_ms`. The
+/// meaning of `last` and of an interval at that time is not known any more.
+FieldValue original_start(const FieldTable& arguments, std::int64_t since_ms) {
+  constexpr std::int64_t kClockDifferenceMs = 5'000;
+  const FieldValue* const configured = arguments.find(kStreamOffsetName);
+  const auto* const word = configured ? std::get_if<std::string>(&configured->v) : nullptr;
+  if (configured != nullptr && word == nullptr) return *configured;
+  if ((word != nullptr && *word != "next") || since_ms <= kClockDifferenceMs)
+    return FieldValue("first");
+  return FieldValue(
+      FieldTimestamp{static_cast<std::uint64_t>(since_ms - kClockDifferenceMs) / 1'000});
+}
+
 }  // namespace
 
 void StreamProgress::on_subscribed() {
@@ -34,9 +47,9 @@ void StreamProgress::on_subscribed() {
 
 void StreamProgress::resume_in(FieldTable& arguments) const {
   if (!place_) return;
-  const bool is_rewound = place_->offset < 0;
-  arguments.set(std::string(kStreamOffsetName),
-                is_rewound ? FieldValue("first") : FieldValue(place_->offset));
+  FieldValue start =
+      place_->offset < 0 ? original_start(arguments, since_ms_) : FieldValue(place_->offset);
+  arguments.set(std::string(kStreamOffsetName), std::move(start));
 }
 
 /// A first offset above the place means that the retention has removed that message.

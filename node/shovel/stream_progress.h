@@ -16,7 +16,7 @@ inline constexpr std::string_view kStreamOffsetName = "x-stream-offset";
 
 /// The last message up to which the destination has all.
 struct StreamPlace {
-  std::int64_t offset{0};
+  std::int64_t offset{0};  ///< negative: the destination may lack all since the starting point
   std::uint32_t fingerprint{0};       ///< tells it from the message of another stream of that name
   std::optional<std::uint64_t> left;  ///< the later messages that `src-delete-after` asks for
   bool operator==(const StreamPlace&) const = default;
@@ -26,6 +26,7 @@ struct StreamPlace {
 struct StreamStart {
   std::uint64_t pass{0};  ///< changes when the shovel returns to its starting point
   std::optional<StreamPlace> place;
+  std::int64_t since_ms{0};  ///< the wall time at which the shovel first began; 0 = unknown
 };
 
 /// A subscription begins with the message of the place, which proves that the stream is the same.
@@ -38,7 +39,8 @@ class StreamProgress {
     replaced,  ///< the place was that of another stream, and is forgotten
   };
 
-  explicit StreamProgress(const StreamStart& start) : pass_(start.pass), place_(start.place) {}
+  explicit StreamProgress(const StreamStart& start)
+      : pass_(start.pass), since_ms_(start.since_ms), place_(start.place) {}
 
   std::uint64_t pass() const { return pass_; }
   /// The offset of the message that on_delivery() has just told to forward.
@@ -62,6 +64,7 @@ class StreamProgress {
   };
 
   std::uint64_t pass_;
+  std::int64_t since_ms_;
   std::optional<StreamPlace> place_;
   std::optional<std::int64_t> last_offset_;
   std::deque<Delivered> delivered_;  ///< behind the place

@@ -1,6 +1,7 @@
 """A shovel from a stream and a federation link give each message to each of their queues once."""
 
 import json
+import time
 
 from harness import case, eq, until
 from jobs import ONE_COPY, PLUGINS, await_lengths, column, declare, each_once, fill, numbers, ready, wire
@@ -29,6 +30,13 @@ def append_last(bed, host):
     return got[:-1]
 
 
+def await_place(bed, host, offset):
+    def place():
+        (shovel,) = json.loads(bed.ctl(host, "export_definitions", "-").stdout)["parameters"]
+        return shovel.get("stream_place", {}).get("value", {}).get("offset")
+    until(lambda: place() == offset, "the place is stored", last=place)
+
+
 def copy_stream(bed, count):
     """Lets a shovel copy a stream, and waits until it has stored its place."""
     declare(bed, "n1", "events", STREAM)
@@ -36,11 +44,7 @@ def copy_stream(bed, count):
     fill(bed, "n1", "events", count)
     define(bed)
     await_lengths(bed, "n1", work=count)
-
-    def place():
-        (shovel,) = json.loads(bed.ctl("n1", "export_definitions", "-").stdout)["parameters"]
-        return shovel.get("stream_place", {}).get("value", {}).get("offset")
-    until(lambda: place() == count - 1, "the place is stored", last=place)
+    await_place(bed, "n1", count - 1)
 
 
 @case(weight=8, oracle=False)
@@ -91,16 +95,34 @@ def test_a_shovel_continues_in_its_stream_after_a_switchover(bed):
     eq(append_last(bed, "s1"), numbers(5))
 
 
-@case(1, second_site=1, weight=6, oracle=False)
-def test_a_shovel_skips_nothing_after_an_unplanned_promotion(bed):
-    """The empty destination stands for one whose copy is behind that of the place."""
-    copy_stream(bed, 5)
-    bed.ctl("n1", "purge_queue", "work")
-    follow(bed, "s1", ("n1",))
-    caught_up(bed, "s1")
+def promote_by_force(bed):
     bed["n1"].kill()
     standby(bed, "s1", "promote", "--force")
+
+
+@case(1, second_site=1, weight=6, oracle=False)
+def test_a_shovel_continues_behind_a_covered_place_after_an_unplanned_promotion(bed):
+    copy_stream(bed, 5)
+    follow(bed, "s1", ("n1",))
+    caught_up(bed, "s1")
+    await_place(bed, "s1", 4)
+    promote_by_force(bed)
     eq(append_last(bed, "s1"), numbers(5))
+
+
+@case(1, second_site=1, weight=10, oracle=False)
+def test_a_promoted_shovel_without_a_place_begins_where_next_was(bed):
+    declare(bed, "n1", "events", STREAM)
+    declare(bed, "n1", "work")
+    fill(bed, "n1", "events", 5)
+    time.sleep(7)  # The shovel allows for clocks that differ by 5 s, and counts whole seconds.
+    define(bed, **{"src-consumer-args": {"x-stream-offset": "next"}})
+    until(lambda: column(bed, "n1", "consumers")["events"] == 1, "the shovel reads")
+    follow(bed, "s1", ("n1",))
+    caught_up(bed, "s1")
+    await_place(bed, "s1", -1)
+    promote_by_force(bed)
+    eq(append_last(bed, "s1"), [])
 
 
 @case(1, weight=3, oracle=False)

@@ -12,9 +12,19 @@
 namespace warren::broker {
 namespace {
 
-/// The configured starting point would not do, because `next` skips messages too.
+/// The record must keep a place, because the starting point `next` would skip messages.
 boost::json::object rewound(const boost::json::value& record) {
-  return {{"job", text_in(record, "job")}, {"offset", -1}, {"pass", boost::json::object{}}};
+  return {{"job", text_in(record, "job")},
+          {"since_ms", integer_in(record, "since_ms")},
+          {"offset", -1},
+          {"pass", boost::json::object{}}};
+}
+
+/// A standby stores a place only when its queues cover it, but may have copied one anew since.
+bool needs_rewinding(const metadata::Catalogue& catalogue, const boost::json::value& record) {
+  const metadata::SiteDef& site = catalogue.cluster().site;
+  return site.role == metadata::SiteRole::standby &&
+         (site.complete_until_ms == 0 || member_in(record, "offset") == nullptr);
 }
 
 }  // namespace
@@ -30,9 +40,9 @@ std::optional<boost::json::object> exported_shovel_place(const metadata::Catalog
   const auto* record = find_global_parameter(catalogue, shovel_place_name(parameter));
   if (record == nullptr) return std::nullopt;
   const boost::json::value stored = parsed_json(record->value);
-  if (member_in(stored, "offset") == nullptr) return std::nullopt;
-  const bool is_copy = catalogue.cluster().site.role == metadata::SiteRole::standby;
-  boost::json::object place = is_copy ? rewound(stored) : stored.get_object();
+  const bool rewinds = needs_rewinding(catalogue, stored);
+  if (!rewinds && member_in(stored, "offset") == nullptr) return std::nullopt;
+  boost::json::object place = rewinds ? rewound(stored) : stored.get_object();
   place.erase("pass");
   return boost::json::object{{"name", record->name}, {"value", std::move(place)}};
 }
@@ -40,7 +50,8 @@ std::optional<boost::json::object> exported_shovel_place(const metadata::Catalog
 std::vector<metadata::Command> rewind_shovel_places(const metadata::Catalogue& catalogue) {
   std::vector<metadata::Command> commands;
   for (const auto& [name, record] : catalogue.global_parameters())
-    if (name.starts_with(kShovelPlacePrefix))
+    if (name.starts_with(kShovelPlacePrefix) &&
+        needs_rewinding(catalogue, parsed_json(record.value)))
       commands.emplace_back(
           metadata::PutParameter{{"", "", name, json_text(rewound(parsed_json(record.value)))}});
   return commands;

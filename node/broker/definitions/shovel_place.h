@@ -21,8 +21,8 @@ std::string shovel_place_name(const metadata::ParameterDef& shovel);
 std::optional<boost::json::object> exported_shovel_place(const metadata::Catalogue& catalogue,
                                                          const metadata::ParameterDef& parameter);
 
-/// The commands that send each shovel back to the first message of its stream. A standby copies the
-/// places and the queues independently, so a destination may lack messages before its place.
+/// The commands that send a standby's shovels back to their original starting points, unless the
+/// standby's queues are known to cover their places.
 std::vector<metadata::Command> rewind_shovel_places(const metadata::Catalogue& catalogue);
 
 }  // namespace warren::broker

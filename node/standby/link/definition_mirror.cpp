@@ -92,15 +92,18 @@ Result<void> DefinitionMirror::take(std::string_view page) {
       if (!command) return command.error();
       now.command = std::exchange(key, definition_key(*command));
       if (key.empty()) return malformed;
-      // A node of an earlier version takes the primary's records for definitions.
-      if (const auto* put = std::get_if<metadata::PutParameter>(&*command);
-          put != nullptr && broker::is_local_parameter(put->def.vhost, put->def.name))
-        continue;
+      if (const auto* put = std::get_if<metadata::PutParameter>(&*command)) {
+        // A node of an earlier version takes the primary's records for definitions.
+        if (broker::is_local_parameter(put->def.vhost, put->def.name)) continue;
+        now.command = metadata::encode_command(metadata::PutParameter{
+            places_.admit(key, put->def, env_.catalogue(), env_.steady_ms())});
+      }
       if (const auto* declare = std::get_if<metadata::DeclareQueue>(&*command))
         now.queue = declare->def.uid;
       if (const auto* entry = client_entry_of(*command)) now.revision = entry->revision;
     }
     in_step_ = false;
+    if (change == DefinitionChange::erase) places_.forget(key);
     if (const auto before = wanted_.extract(key))
       if (before.mapped().queue != now.queue) hooks_.queue_gone(before.mapped().queue);
     if (change == DefinitionChange::put) wanted_.emplace(std::move(key), std::move(now));
@@ -111,6 +114,14 @@ Result<void> DefinitionMirror::take(std::string_view page) {
 void DefinitionMirror::copy_anew(metadata::QueueUid copy) {
   outdated_.insert(copy);
   in_step_ = false;
+}
+
+void DefinitionMirror::release_places(Millis complete_until) {
+  places_.release(
+      complete_until, [this](const std::string& key, const metadata::ParameterDef& place) {
+        wanted_.at(key).command = metadata::encode_command(metadata::PutParameter{place});
+        in_step_ = false;
+      });
 }
 
 void DefinitionMirror::apply(Done done) {

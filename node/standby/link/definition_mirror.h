@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "node/standby/link/definition_walk.h"
+#include "node/standby/link/held_places.h"
 #include "node/standby/link/site_env.h"
 
 namespace warren::standby {
@@ -37,6 +38,10 @@ class DefinitionMirror {
   Result<void> take(std::string_view page);
   /// The next apply() deletes this local queue and declares it again.
   void copy_anew(metadata::QueueUid copy);
+  /// The next apply() stores the places of shovels that the queues cover. The time is that of
+  /// QueuePuller::complete_until(). Requires: apply() is not under way.
+  void release_places(Millis complete_until);
+  bool holds_places() const { return !places_.empty(); }
   bool in_step() const { return in_step_; }
   /// Requires: the last page of a comparison has been taken. Errors: those of the first command
   /// that failed; the other commands have been committed.
@@ -63,6 +68,7 @@ class DefinitionMirror {
   const metadata::SiteDef site_;
   const Hooks hooks_;
   std::map<std::string, Wanted> wanted_;
+  HeldPlaces places_;
   std::set<metadata::QueueUid> outdated_;
   bool in_step_{false};
   Done done_;

@@ -66,6 +66,7 @@ void Follower::apply_definitions(Millis began, Millis took) {
     definitions_poll_ = {false, result ? began + pause : env_.steady_ms() + kRetryMs};
     definitions_problem_ = result ? "" : "a definition cannot be copied: " + result.error().text;
     if (result) puller_.defined_until(began);
+    lacks_places_ = !result || definitions_.holds_places();
     puller_.pump();
   };
   const bool has_new_level = level_ && level_ != taken_level_;
@@ -80,6 +81,7 @@ void Follower::apply_definitions(Millis began, Millis took) {
                if (!result) return applied(result);
                taken_level_ = level_;
                recorded_members_ = members_;
+               definitions_.release_places(puller_.complete_until());
                definitions_.in_step() ? applied({}) : definitions_.apply(applied);
              });
 }

@@ -42,6 +42,8 @@ class Follower {
   Millis answered_until() const { return answered_until_; }
   /// Whether the primary has reported on all its queues, so that the puller's figures hold.
   bool knows_lag() const { return puller_.known_until() != kNever && changes_problem_.empty(); }
+  /// Whether a shovel had got further at the last comparison than this standby has stored.
+  bool lacks_places() const { return lacks_places_; }
   /// Why something cannot be copied; "" if everything can.
   std::string problem() const;
 
@@ -68,6 +70,7 @@ class Follower {
   std::vector<std::string> members_, recorded_members_;
   json::value since_;
   Millis answered_until_{kNever};
+  bool lacks_places_{false};
   std::string definitions_problem_, changes_problem_;
   const std::shared_ptr<char> alive_{std::make_shared<char>()};
 };

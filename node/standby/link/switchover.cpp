@@ -16,7 +16,8 @@ void Switchover::tick() {
     const Millis equal = follower_.queues().equal_until();
     if (equal != kNever && now - equal <= kCloseEnoughMs) return freeze();
     if (now >= options_.catch_up_until) too_slow("the standby has not caught up with the primary");
-  } else if (step_ == Step::copying_rest && follower_.queues().equal_until() > quiet_at_) {
+  } else if (step_ == Step::copying_rest && follower_.queues().equal_until() > quiet_at_ &&
+             !follower_.lacks_places()) {
     hand_over();
   } else if (step_ < Step::handing_over && now - paused_at_ >= kPauseMaxMs) {
     too_slow("the last messages were not copied in time");

@@ -4,7 +4,10 @@
 
 #include <optional>
 
+#include "base/json_text.h"
+#include "base/plumbing/json_reader.h"
 #include "cluster/metadata/inert.h"
+#include "node/broker/definitions/shovel_place.h"
 #include "node/standby/link/definition_walk.h"
 #include "node/standby/link/role_inquiry.h"
 #include "tests/node/standby/two_sites.h"
@@ -208,6 +211,58 @@ TEST_P(StandbyLinkSeeds, ADisturbedSwitchoverLeavesOnePrimaryWithEveryMessage) {
   sites.expect_kept(sites.a.site().passive() ? sites.b : sites.a, sites.time.now());
   sites.run(8000);
   expect_equal_sites(sites);
+}
+
+/// A shovel on the primary, which moves messages to the queue `out` and stores its place.
+struct PlacedShovel {
+  Sites& sites;
+  std::string name{std::string(broker::kShovelPlacePrefix) + "1"};
+  std::int64_t moved{0};
+
+  void move(int count) {
+    for (; count > 0; --count) sites.a.queue("out").publish(std::to_string(moved++));
+    const json::object place{
+        {"job", "j"}, {"pass", json::object{{"tenure", 1}}}, {"offset", moved - 1}};
+    sites.a.must(metadata::PutParameter{{"", "", name, json_text(place)}});
+  }
+  /// The number of messages that the shovel would not move again on the standby.
+  std::int64_t passed_on_standby() const {
+    const auto* record = find_global_parameter(sites.b.catalogue(), name);
+    const json::value place = record != nullptr ? parsed_json(record->value) : nullptr;
+    return member_in(place, "offset") == nullptr ? 0 : integer_in(place, "offset") + 1;
+  }
+};
+
+TEST_P(StandbyLinkSeeds, ThePlaceOfAShovelFollowsItsDestinationAndSurvivesAPromotion) {
+  Sites sites(GetParam());
+  PlacedShovel shovel{sites};
+  const auto expect_covered = [&] {
+    EXPECT_LE(shovel.passed_on_standby(), std::ssize(sites.b.queue("out").messages));
+  };
+  for (int round = 0; round < 20; ++round) {
+    shovel.move(round % 10 == 0 ? 100 : 2);
+    sites.run(500, [&] {
+      if (round < 10) sites.disturb();
+      expect_covered();
+    });
+  }
+  sites.run(5'000, expect_covered);
+  EXPECT_EQ(shovel.passed_on_standby(), shovel.moved);
+  sites.a.reachable = false;
+  sites.a.cut();
+  ASSERT_EQ(sites.promote_b(), "");
+  EXPECT_EQ(shovel.passed_on_standby(), shovel.moved);
+}
+
+TEST(StandbyLink, ASwitchoverWaitsForTheLastPlaceOfAShovel) {
+  Sites sites(1);
+  PlacedShovel shovel{sites};
+  sites.switch_to_b();
+  sites.run(5'000, [&] {
+    if (!sites.a.site().passive()) shovel.move(1);
+  });
+  ASSERT_EQ(sites.b.site().role, SiteRole::primary);
+  EXPECT_EQ(shovel.passed_on_standby(), shovel.moved);
 }
 
 TEST(StandbyLink, TheNextGreetingCompletesASwitchoverWhoseLastAnswerWasLost) {
