@@ -19,6 +19,13 @@ void name_consumer(const Consumer* consumer, StallEvidence& evidence) {
   evidence.user = consumer->spec.user;
 }
 
+/// A client that holds messages may be working on a long job, so it gets more time by default.
+bool has_hung(const Holder* holder, const QueueSettings& settings, Millis now) {
+  constexpr Millis kLongestJobMs = 600'000;
+  return holder != nullptr &&
+         now - holder->idle_since >= settings.stuck_after_ms.value_or(kLongestJobMs);
+}
+
 /// A leader keeps emptied runs until their removal is committed, so a few are passed over.
 const Run* first_live_run(const RunTable& runs) {
   constexpr std::uint64_t kRunsMax = 256;
@@ -145,9 +152,7 @@ Parking QueueWatch::parking() const {
   if (!dispatcher_.consumers().empty()) return Parking::none;
   if (metadata::is_session_queue_name(state_.queue.def().name)) return Parking::offline_session;
   // A client that polls with basic.get is no consumer, but it can hang like one.
-  if (const Holder* idle = longest_idle_holder();
-      idle != nullptr && now_ - idle->idle_since >= patience_ms_)
-    return Parking::none;
+  if (has_hung(longest_idle_holder(), settings, now_)) return Parking::none;
   // The work queue of a retry cycle also has a dead-letter exchange, and gets dead letters.
   if (settings.dead_letter_exchange && state_.had_consumer &&
       history_->account.dead_lettered[DeathReason::expired] <= history_->counters.ack)
@@ -166,7 +171,7 @@ Stall QueueWatch::find_stall(Millis age_ms, StallEvidence& evidence) const {
     return Stall::returned_message;
   }
   const Holder* idle = longest_idle_holder();
-  if (idle != nullptr && now_ - idle->idle_since >= patience_ms_) {
+  if (has_hung(idle, *state_.settings, now_)) {
     evidence.lasted_ms = now_ - idle->idle_since;
     evidence.position = idle->held.lowest();
     evidence.count = idle->held.size();

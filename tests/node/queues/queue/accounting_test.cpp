@@ -85,7 +85,7 @@ TEST_F(AccountingTest, AHungConsumerIsNamedBesideOneThatWorks) {
   consume(1, prefetch(1));
   consume(2, auto_ack());
   publish({"a", "b"});
-  EXPECT_EQ(after(59'000), Stall::none);
+  EXPECT_EQ(after(599'000), Stall::none) << "its job may still be running";
   publish({"c"});
   EXPECT_EQ(after(1'000), Stall::hung_consumer);
   EXPECT_EQ(queue_->stats().stall.consumer_tag, "c1");
@@ -157,7 +157,7 @@ TEST_F(AccountingTest, AQueueWithATtlIsARetryQueueUnlessConsumersHaveWorkedOnIt)
   publish({"b"});
   EXPECT_EQ(after(100'000), Stall::none) << "its messages leave by expiry";
   ASSERT_EQ(get(2, false), "b");
-  EXPECT_EQ(after(100'000), Stall::hung_consumer);
+  EXPECT_EQ(after(600'000), Stall::hung_consumer);
 }
 
 }  // namespace
