@@ -41,6 +41,7 @@
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/queue/queue.h"
 #include "node/queues/stream/stream_start.h"
+#include "node/runtime/warning_watch.h"
 
 namespace warren::server {
 
@@ -123,12 +124,32 @@ std::string remedy(const AdminCall& call, const QueueDef& def) {
                                                     away.size() < def.replicas.size()));
 }
 
+/// Adds the facts for the table of conditions that need no leader, with the details that the list
+/// of problems leaves out.
+QueueHealth with_details(const AdminCall& call, const QueueDef& def, QueueHealth health = {}) {
+  health.faults = fault_reasons(call, def);
+  health.is_out_of_service = call.broker().queues().faults().is_out_of_service(def.uid);
+  health.damage = damage_reasons(call, def);
+  health.is_paused = def.paused;
+  for (const broker::PolicyTie& tie : call.broker().policy_choices.ties_of(def))
+    health.ties.push_back(broker::describe_tie(tie));
+  return health;
+}
+
+/// Answers for a queue that nobody serves. `reasons` follow the conditions that hold for it.
+void answer_unserved(const AdminCall& call, const QueueDef& def, std::string_view state,
+                     const std::vector<std::string>& reasons) {
+  auto [obstacles, notes, summary] = explain_conditions(with_details(call, def), {});
+  obstacles.insert(obstacles.end(), reasons.begin(), reasons.end());
+  if (obstacles.empty()) obstacles.emplace_back("its copies have not agreed on a leader yet");
+  answer(call.sink, fmt::format("queue '{}' in vhost '{}' {}{}", def.name, def.vhost, state, summary),
+         obstacles, nullptr, notes);
+}
+
 /// Explains a leaderless queue from this node's knowledge, since there is no leader to ask. `core`
 /// belongs to this node's replica, if it has one.
 void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::Core* core,
                         std::vector<std::string> reasons = {}) {
-  for (auto& fault : fault_reasons(call, def)) reasons.push_back(std::move(fault));
-  for (auto& damage : damage_reasons(call, def)) reasons.push_back(std::move(damage));
   for (auto& missing : missing_copies(call, def)) reasons.push_back(std::move(missing));
   for (auto& one : impaired_copies(call, def.uid)) reasons.push_back(std::move(one.text));
   if (core != nullptr)
@@ -142,10 +163,8 @@ void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::
   else if (std::string todo = remedy(call, def);
            !todo.empty() && (core == nullptr || core->role() != raft::Role::leader))
     reasons.push_back(std::move(todo));
-  if (reasons.empty()) reasons.emplace_back("its copies have not agreed on a leader yet");
   std::string text =
-      fmt::format("queue '{}' in vhost '{}' has no leader; its {} {}", def.name, def.vhost,
-                  copies_text(def.replicas.size()), def.replicas.size() == 1 ? "is" : "are");
+      fmt::format("has no leader; its {} {}", copies_text(def.replicas.size()), def.replicas.size() == 1 ? "is" : "are");
   if (core != nullptr) text += fmt::format(" in term {},", core->term());
   const auto nodes = copy_names(call, def);
   text +=
@@ -154,7 +173,7 @@ void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::
           call.broker().catalogue().find_member(call.broker().queues().leader_of(def.uid));
       last != nullptr)
     text += fmt::format("; {} led it last", last->name);
-  answer(call.sink, text, reasons);
+  answer_unserved(call, def, text, reasons);
 }
 
 /// Chooses the node to ask when this node has no replica and does not know the term: the leader, or
@@ -183,20 +202,8 @@ void explain_there(AdminCall& call, const std::string& node, metadata::QueueUid 
         const std::string silent = fmt::format("{} does not answer", node);
         if (def->moves())
           return explain_leaderless(call, *def, call.app->group()->replica().core(uid), {silent});
-        answer(call.sink,
-               fmt::format("queue '{}' in vhost '{}' cannot be asked", def->name, def->vhost),
-               {silent, call.broker().home_down_text(*def)});
+        answer_unserved(call, *def, "cannot be asked", {silent, call.broker().home_down_text(*def)});
       });
-}
-
-/// The facts for the table of conditions, with the details that the list of problems leaves out.
-QueueHealth detailed_health(const AdminCall& call, const QueueDef& def) {
-  QueueHealth health = health_of_queue(call, def);
-  health.faults = fault_reasons(call, def);
-  health.damage = damage_reasons(call, def);
-  for (const broker::PolicyTie& tie : call.broker().policy_choices.ties_of(def))
-    health.ties.push_back(broker::describe_tie(tie));
-  return health;
 }
 
 /// Explains a queue that this node serves.
@@ -205,13 +212,9 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
   const auto stats = queue.stats();
   QueueFacts facts = facts_of(call, queue);
   facts.waits = std::move(waits);
-  QueueReasons why = why_slow(facts);
   const QueueDef* current = call.broker().catalogue().find_queue(queue.def().uid);
-  const QueueHealth health = detailed_health(call, current != nullptr ? *current : queue.def());
-  auto [obstacles, notes, summary] = explain_conditions(health);
-  if (!health.damage.empty()) why.reasons.clear();
-  why.reasons.insert(why.reasons.begin(), obstacles.begin(), obstacles.end());
-  if (queue_checks::may_be_at_work(health)) notes.push_back("unless its job is still running, " + health.stall);
+  const QueueDef& def = current != nullptr ? *current : queue.def();
+  auto [obstacles, notes, summary] = explain_conditions(with_details(call, def, health_of_queue(call, def)), facts);
   if (!facts.groups && queue.def().ignores_grouping && metadata::has_group_arguments(queue.def()))
     notes.emplace_back("it ignores x-group-by, because it dates from a release before 0.6.0; the policy key group-by would apply");
   if (facts.groups && broker::text_argument(queue.def().arguments, "x-requeue-to") == "back")
@@ -220,9 +223,7 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
     notes.push_back(missing_key_text(facts.groups->look_ahead));
   for (auto& note : deduplication_notes(stats.account)) notes.push_back(std::move(note));
   for (auto& note : debt_notes(call, queue.def().uid)) notes.push_back(std::move(note));
-  if (stats.waiting_commits != 0)
-    why.reasons.push_back(fmt::format("{} committed transactions wait here for a target queue that is unavailable; their deliveries count as unacknowledged", stats.waiting_commits));
-  bool is_sound = why.reasons.empty() && summary.empty();
+  bool is_sound = obstacles.empty() && summary.empty();
   for (const auto& one : impaired_copies(call, queue.def().uid)) {
     notes.push_back(one.text);
     is_sound = is_sound && one.reason == membership::Reason::slow;
@@ -231,7 +232,8 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
       "queue '{}' in vhost '{}': {} ready, {} unacknowledged, {} consumers{}{}", queue.def().name,
       queue.def().vhost, stats.ready, stats.unacked, stats.consumers, copies,
       is_sound ? "; no problem found" : summary);
-  answer(call.sink, text, why.reasons, &why.ruled_out, notes);
+  const std::vector<std::string> ruled_out = ruled_out_causes(facts);
+  answer(call.sink, text, obstacles, &ruled_out, notes);
 }
 
 void explain_queue(AdminCall& call) {
@@ -243,10 +245,7 @@ void explain_queue(AdminCall& call) {
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
   const QueueDef& def = *known;  // the endpoint's definition may have stale replicas
   if (call.broker().queues().faults().is_out_of_service(def.uid))
-    return answer(call.sink,
-                  fmt::format("queue '{}' in vhost '{}' is out of service after an internal fault",
-                              def.name, def.vhost),
-                  fault_reasons(call, def));
+    return answer_unserved(call, def, "is out of service after an internal fault", {});
   const bool asked = call.flag("asked");
   const auto* home = call.broker().catalogue().find_member(
       def.moves() ? call.broker().queues().leader_of(def.uid) : def.home);
@@ -281,8 +280,7 @@ void explain_queue(AdminCall& call) {
     });
   if (home != nullptr && queue->reachable() && !asked)
     return explain_there(call, home->name, def.uid);
-  answer(call.sink, fmt::format("queue '{}' in vhost '{}' cannot be asked", def.name, def.vhost),
-         {call.broker().home_down_text(def)});
+  answer_unserved(call, def, "cannot be asked", {call.broker().home_down_text(def)});
 }
 
 // ---- explain route ------------------------------------------------------------------------------
@@ -315,7 +313,14 @@ void explain_route(AdminCall& call) {
     reasons.push_back(keys.empty() ? "nothing is bound to the exchange"
                                    : fmt::format("none of its {} bindings matches; their keys: {}",
                                                  keys.size(), listed(keys)));
-  answer(call.sink, text, reasons);
+  ExchangeHealth health;
+  if (const auto* def = call.broker().catalogue().find_exchange(call.vhost(), exchange); def != nullptr && !exchange.empty())
+    for (const broker::PolicyTie& tie : call.broker().policy_choices.ties_of(*def))
+      health.ties.push_back(broker::describe_tie(tie));
+  std::vector<std::string> notes;
+  for (const auto& [row, lines] : conditions_of(health))
+    for (const std::string& line : lines) notes.push_back(fmt::format("{}. {}", line, row->remedy));
+  answer(call.sink, text, reasons, nullptr, notes);
 }
 
 // ---- explain stop -------------------------------------------------------------------------------
@@ -358,10 +363,14 @@ void answer_about_stop(const AdminCall& call, std::string critical, const LoneQu
   const std::string text = fmt::format("node {} of {}: {} client connections would be closed{}", self,
                      std::max<std::size_t>(catalogue.members().size(), 1),
                      call.broker().sessions().size(), reasons.empty() ? "; it may go" : "");
+  std::vector<std::string> notes;  // such as an expired certificate, with which the node would not start again
+  for (const transport::NodeWarning& one : call.node.warnings->own()) notes.push_back(one.text);
   if (!metadata::has_witness(catalogue.members()) && placement::zones_of(catalogue.members()).empty())
-    return answer(call.sink, text, reasons);
-  gather_cluster_status(call, [sink = call.sink, self, text, reasons](const json::object& status) {
-    answer(sink, text, reasons, nullptr, layout_notes(status, self));
+    return answer(call.sink, text, reasons, nullptr, notes);
+  gather_cluster_status(call, [sink = call.sink, self, text, reasons, notes](const json::object& status) {
+    std::vector<std::string> all = layout_notes(status, self);
+    all.insert(all.end(), notes.begin(), notes.end());
+    answer(sink, text, reasons, nullptr, all);
   });
 }
 

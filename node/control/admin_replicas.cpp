@@ -8,6 +8,8 @@
 #include "node/control/row_mergers.h"
 #include "node/queues/logs/group_members.h"
 #include "node/control/admin.h"
+#include "node/control/cluster_status.h"
+#include "node/control/verdict/verdict_survey.h"
 #include "node/control/admin_copies.h"
 #include "node/control/admin_values.h"
 #include "node/app/app.h"
@@ -311,29 +313,25 @@ void initial_sync(AdminCall& call) {
   });
 }
 
-/// As this node knows it, which is sure where it has a copy.
-bool has_leader(const AdminCall& call, const QueueDef& def) {
-  const auto queue = call.broker().queues().endpoint(def.uid);
-  if (!def.moves()) return queue && queue->reachable();
-  const MetadataGroup& group = *call.app->group();
-  const raft::Core* core = def.has_copy(group.self().value) ? group.replica().core(def.uid) : nullptr;
-  const raft::NodeId leader = core != nullptr ? core->leader() : raft::NodeId(call.broker().queues().leader_of(def.uid));
-  return leader != raft::kNoNode && (leader == group.self() || group.standings().can(leader, membership::Ability::run));
-}
-
+/// Names the quorum queues for which the condition `queue_unavailable` holds.
 void without_leader(AdminCall& call) {
   const std::string pattern = call.text("pattern", ".*");
   if (auto valid = access::check_pattern(pattern); !valid) return call.sink->fail(valid.error());
-  access::Patterns patterns;
-  std::size_t found = 0;
-  for_quorum_queues(call, [&](const QueueDef& def) {
-    if ((!call.flag("across_all_vhosts") && def.vhost != call.vhost()) || !patterns.matches(pattern, def.name)) return;
-    if (has_leader(call, def)) return;
-    ++found;
+  const auto found = std::make_shared<std::size_t>(0);
+  const auto name = [call, pattern, found, patterns = std::make_shared<access::Patterns>()](const QueueDef& def) {
+    if (def.type != QueueType::quorum || (!call.flag("across_all_vhosts") && def.vhost != call.vhost())) return;
+    if (!patterns->matches(pattern, def.name)) return;
+    ++*found;
     call.sink->row({{"name", def.name}, {"vhost", def.vhost}});
+  };
+  const auto end = [call, found] {
+    if (!call.goes_on()) return;
+    if (*found == 0) return call.sink->done(json::object{});
+    call.sink->fail(Errc::unavailable, fmt::format("{} quorum queues have no leader", *found));
+  };
+  gather_cluster_status(call, [call, name, end, first_new = call.broker().catalogue().next_uid()](const json::object& status) {
+    if (call.goes_on()) find_unavailable_queues(call, status, first_new, name, end);
   });
-  if (found == 0) return done(call);
-  call.sink->fail(Errc::unavailable, fmt::format("{} quorum queues have no leader", found));
 }
 
 // ---- the metadata -------------------------------------------------------------------------------

@@ -90,6 +90,7 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   const auto stats = queue.stats();
   QueueFacts out;
   out.state = stats.state;
+  out.waiting_commits = stats.waiting_commits;
   if (broker.alarms().any()) out.alarm = broker.alarms().reason();
   out.hold = hold_text(broker.alarms().holds(), queue.def().uid);
   if (const auto plain =

@@ -173,7 +173,6 @@ Result<void> Node::prepare() {
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
   options.identity = identity_;
   options.answers = control_.listings.account;
-  warnings = std::make_unique<WarningWatch>(*this);
   options.warnings = warnings->board();
   cluster_ = std::make_unique<ClusterService>(*this);
   cluster_->open(identity_, options.cookies);

@@ -3,7 +3,6 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 
 #include "base/net/revocation_store.h"
@@ -11,7 +10,6 @@
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/config/listener_tls.h"
 #include "node/net/tls.h"
-#include "node/runtime/warning_watch.h"
 
 namespace warren::server {
 
@@ -20,36 +18,6 @@ namespace {
 using net::ListState;
 
 std::string list_time_text(std::time_t time) { return fmt::format("{:%F %T}", fmt::gmtime(time)); }
-
-bool list_expires_soon(const net::ListReport& list, std::time_t now) {
-  constexpr std::time_t kWeek = std::time_t{7} * 86'400;
-  return list.next_update &&
-         *list.next_update - now < std::min(kWeek, (*list.next_update - list.this_update) / 4);
-}
-
-std::optional<transport::NodeWarning> warning_about_list(const net::ListReport& list,
-                                                         const std::string& self, std::time_t now) {
-  const auto warning = [&](const char* kind, const std::string& text) {
-    return transport::NodeWarning{
-        kind, self,
-        fmt::format("the {}revocation list {}in {} on {} {}", list.is_delta ? "delta " : "",
-                    list.issuer.empty() ? "" : "of " + list.issuer + " ", list.file, self, text)};
-  };
-  const std::string end = list_time_text(list.next_update.value_or(0));
-  if (list.state == ListState::unreadable)
-    return warning(kRevocationListUnused, "cannot be read: " + list.reason);
-  if (list.state == ListState::unused)
-    return warning(kRevocationListUnused, "cannot be used: " + list.reason);
-  if (list.state == ListState::outdated)
-    return warning(kRevocationListMissing, "expired at " + end + " UTC; fetch a current one");
-  if (list.state == ListState::not_yet_valid && !list.is_covered)
-    return warning(
-        kRevocationListMissing,
-        "is not valid before " + list_time_text(list.this_update) + " UTC; check the clocks");
-  if (list.state == ListState::in_force && list_expires_soon(list, now))
-    return warning(kRevocationListExpiring, "expires at " + end + " UTC; fetch a newer one");
-  return std::nullopt;
-}
 
 }  // namespace
 
@@ -93,26 +61,7 @@ std::vector<boost::json::object> revocation_list_rows() {
   return rows;
 }
 
-transport::NodeWarnings revocation_warnings(const net::RevocationReport& report,
-                                            const std::string& self, std::time_t now) {
-  transport::NodeWarnings found;
-  for (const net::ListReport& list : report.lists)
-    if (auto warning = warning_about_list(list, self, now)) found.insert(std::move(*warning));
-  if (std::ranges::all_of(report.lists,
-                          [](const auto& list) { return list.state == ListState::unreadable; }))
-    found.insert(transport::NodeWarning{
-        kRevocationListMissing, self,
-        self + " has no revocation list, although ssl_options.crl_check is on; fetch the lists"});
-  for (const std::string& issuer : report.lacking_issuers)
-    found.insert(transport::NodeWarning{
-        kRevocationListMissing, self,
-        fmt::format("{} refuses certificates of {}, because no revocation list covers them; fetch "
-                    "the list that they name",
-                    self, issuer)});
-  return found;
-}
-
-transport::NodeWarnings RevocationWatch::tick(const std::string& self, Logger& log) {
+std::shared_ptr<const net::RevocationReport> RevocationWatch::tick(Logger& log) {
   net::RevocationStore& store = net::RevocationStore::of_process();
   if (!store.is_on()) return {};
   // Without a free thread, the files are read here after all.
@@ -123,7 +72,7 @@ transport::NodeWarnings RevocationWatch::tick(const std::string& self, Logger& l
   if (!reading_.valid())
     reading_ = std::async(std::launch::async | std::launch::deferred,
                           [&store] { return store.refresh(std::time(nullptr)); });
-  return revocation_warnings(*store.report(), self, std::time(nullptr));
+  return store.report();
 }
 
 }  // namespace warren::server

@@ -4,12 +4,11 @@
 
 #include <boost/json/object.hpp>
 #include <future>
-#include <string>
+#include <memory>
 #include <vector>
 
 #include "base/log.h"
 #include "base/net/revocation_report.h"
-#include "cluster/transport/calls/warning_board.h"
 #include "node/config/config.h"
 
 namespace warren::server {
@@ -21,13 +20,11 @@ void open_revocation_lists(const config::Config& config, Logger& log);
 /// The rows of the control method list_revocation_lists.
 std::vector<boost::json::object> revocation_list_rows();
 
-transport::NodeWarnings revocation_warnings(const net::RevocationReport& report,
-                                            const std::string& self, std::time_t now);
-
 class RevocationWatch {
  public:
-  /// Lets another thread look at the files, and returns the warnings of its last look.
-  transport::NodeWarnings tick(const std::string& self, Logger& log);
+  /// Lets another thread look at the files, and returns the result of its last look. That is null
+  /// unless lists are checked.
+  std::shared_ptr<const net::RevocationReport> tick(Logger& log);
 
  private:
   std::future<bool> reading_;

@@ -1,7 +1,5 @@
 #include "node/runtime/warning_watch.h"
 
-#include <fmt/chrono.h>
-#include <fmt/format.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
@@ -12,7 +10,6 @@
 #include <utility>
 
 #include "base/plumbing/json_reader.h"
-#include "base/text.h"
 #include "cluster/lifecycle/peer_status.h"
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/net/client_ports.h"
@@ -20,6 +17,7 @@
 #include "node/runtime/kept_stores.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
+#include "node/runtime/node_facts.h"
 #include "node/runtime/revocation_watch.h"
 #include "node/runtime/shared_settings.h"
 
@@ -47,58 +45,16 @@ std::set<net::CertificateFile> configured_certificates(const Node& node) {
   return files;
 }
 
-NodeWarning setting_warning(const std::string& key, const std::string& self, const std::string& own,
-                            const std::string& member, const std::string& theirs) {
-  const config::OptionSpec* spec = config::find_option(key);
-  const std::string difference =
-      spec == nullptr || is_compared_by_digest(*spec)
-          ? fmt::format("differs between {} and {}", self, member)
-          : fmt::format("is '{}' on {}, but '{}' on {}", own, self, theirs, member);
-  return {kSettingDiffers, self,
-          fmt::format("the setting {} {}; give all nodes the same value", key, difference)};
-}
-
-NodeWarnings certificate_warnings(const std::string& self,
-                                  const std::set<CertificateExpiry>& expiries, Millis wall_ms) {
-  NodeWarnings found;
-  for (const CertificateExpiry& one : expiries) {
-    if (wall_ms < one.warn_from_ms) continue;
-    const bool is_over = one.wall_ms < wall_ms;
-    found.insert(
-        NodeWarning{is_over ? kCertificateExpired : kCertificateExpiring, self,
-                    fmt::format("the certificate {} from {} on {} {} at {:%F %T} UTC; renew it",
-                                one.subject, one.path, self, is_over ? "expired" : "expires",
-                                fmt::gmtime(static_cast<std::time_t>(one.wall_ms / 1000)))});
-  }
-  return found;
-}
-
-/// May wait for the disc. A file system without a fixed number of inodes reports a total of 0.
-NodeWarnings host_warnings(const std::string& self, const std::string& data_dir, int descriptor_max,
-                           std::int64_t stores_max) {
-  constexpr fsfilcnt_t kPlentyOfInodes = 100'000;
-  NodeWarnings found;
-  if (open_files() * 5 > static_cast<std::size_t>(descriptor_max) * 4)
-    found.insert(NodeWarning{
-        kDescriptorsLow, self,
-        fmt::format("{} uses more than 80 % of the {} file descriptors at which it refuses "
-                    "clients; close connections, or raise its limit of open files",
-                    self, descriptor_max)});
+/// May wait for the disc.
+HostFacts measure_host(const std::string& data_dir, int descriptor_max, std::int64_t stores_max) {
   struct statvfs disc = {};
-  if (statvfs(data_dir.c_str(), &disc) == 0 &&
-      disc.f_favail < std::min(disc.f_files / 10, kPlentyOfInodes))
-    found.insert(NodeWarning{
-        kInodesLow, self,
-        fmt::format("the file system of {} on {} has less than 10 % of its inodes left; delete "
-                    "files of other programs, or enlarge it",
-                    data_dir, self)});
-  for (const std::string& path : kept_stores(data_dir, static_cast<std::size_t>(stores_max)))
-    found.insert(NodeWarning{
-        kStoreKept, self,
-        fmt::format("{} keeps a former store, which may hold messages that the cluster lacks; run "
-                    "'{}' on its host, and then delete the folder",
-                    self, printed_command("rabbitmqctl export_kept_messages", {}, {path}))});
-  return found;
+  if (statvfs(data_dir.c_str(), &disc) != 0) disc = {};
+  return {.descriptors = open_files(),
+          .descriptors_max = static_cast<std::size_t>(descriptor_max),
+          .data_dir = data_dir,
+          .inodes = disc.f_files,
+          .free_inodes = disc.f_favail,
+          .kept_stores = kept_stores(data_dir, static_cast<std::size_t>(stores_max))};
 }
 
 /// The last answer of another member.
@@ -124,7 +80,8 @@ struct MemberReport {
 
 class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
  public:
-  Checks(Node& node, transport::WarningBoard& board) : node_(node), board_(board) {
+  Checks(Node& node, transport::WarningBoard& board, Judge judge)
+      : node_(node), board_(board), judge_(judge) {
     certificates_.configured = configured_certificates(node);
   }
 
@@ -153,7 +110,7 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
       ask_members(*app);
     } else {
       members_.clear();
-      shortages_.found.clear();
+      shortages_.found = {};
     }
     publish();
   }
@@ -182,7 +139,7 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
     if (shortages_.pending.is_started() && !shortages_.app.expired()) return;
     shortages_.app = app.life();
     shortages_.pending.start(app.store().reader(),
-                             std::bind_front(host_warnings, self(), node_.settings().data_dir,
+                             std::bind_front(measure_host, node_.settings().data_dir,
                                              app.ports().sockets().descriptor_max,
                                              node_.config().get_int("warren.kept_stores")),
                              [] {});
@@ -214,24 +171,14 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
                         });
   }
 
-  /// A setting that a member's release does not know is not compared.
-  void compare_settings(NodeWarnings& found) const {
-    if (members_.empty()) return;
-    for (const auto& [key, own] : shared_settings(node_.config(), node_.local_state().cluster_id))
-      for (const auto& [name, report] : members_) {
-        const auto theirs = report.settings.find(key);
-        if (theirs == report.settings.end() || theirs->second == own) continue;
-        found.insert(setting_warning(key, self(), own, name, theirs->second));
-        break;
-      }
-  }
-
   void publish() {
     if (shortages_.pending.is_ready()) shortages_.found = shortages_.pending.take();
-    NodeWarnings all = shortages_.found;
-    all.merge(certificate_warnings(self(), certificates_.expiries, node_.loop().wall_ms()));
-    all.merge(revocation_.tick(self(), node_.log()));
-    compare_settings(all);
+    NodeFacts facts{self(), node_.loop().wall_ms(), shortages_.found, certificates_.expiries,
+                    revocation_.tick(node_.log())};
+    if (!members_.empty())
+      facts.settings = shared_settings(node_.config(), node_.local_state().cluster_id);
+    for (const auto& [name, report] : members_) facts.settings_of_members[name] = report.settings;
+    NodeWarnings all = judge_(facts);
     log_own(all);
     for (const auto& [name, report] : members_)
       all.insert(report.warnings.begin(), report.warnings.end());
@@ -251,6 +198,7 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
 
   Node& node_;
   transport::WarningBoard& board_;
+  const Judge judge_;
   Millis measure_at_{0};
   struct {
     std::set<net::CertificateFile> configured;
@@ -259,19 +207,19 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
     std::set<CertificateExpiry> expiries;
   } certificates_;
   struct {
-    storage::PendingRead<NodeWarnings> pending;
+    storage::PendingRead<HostFacts> pending;
     std::weak_ptr<const void> app;  ///< a job never ends once its app has stopped
-    NodeWarnings found;
+    HostFacts found;
   } shortages_;
   RevocationWatch revocation_;
   std::map<std::string, MemberReport> members_;
   std::map<NodeWarning, Millis> log_at_;
 };
 
-WarningWatch::WarningWatch(Node& node)
+WarningWatch::WarningWatch(Node& node, Judge judge)
     : node_(node),
       board_(std::make_shared<transport::WarningBoard>()),
-      checks_(std::make_shared<Checks>(node, *board_)) {
+      checks_(std::make_shared<Checks>(node, *board_, judge)) {
   checks_->schedule();
 }
 
@@ -289,7 +237,7 @@ json::object WarningWatch::report() const {
     settings[key] = value;
   json::array warnings;
   for (const NodeWarning& one : own())
-    if (one.kind != kSettingDiffers)
+    if (one.kind != "setting_differs")
       warnings.push_back(json::object{{"kind", one.kind}, {"text", one.text}});
   return {{"settings", std::move(settings)}, {"warnings", std::move(warnings)}};
 }

@@ -1,9 +1,7 @@
 #pragma once
-// Looks for expiring certificates, differing settings, kept stores, and a shortage of descriptors
-// or inodes. The findings go to the log and to a WarningBoard. Owner: the node, on the loop's
-// thread.
+// Measures the facts about this node, and has them judged. The warnings go to the log and to a
+// WarningBoard. Owner: the node, on the loop's thread.
 
-#include <array>
 #include <boost/json/object.hpp>
 #include <memory>
 
@@ -12,25 +10,14 @@
 namespace warren::server {
 
 class Node;
-
-inline constexpr const char* kCertificateExpired = "certificate_expired";
-inline constexpr const char* kCertificateExpiring = "certificate_expiring";
-inline constexpr const char* kRevocationListMissing = "revocation_list_missing";
-inline constexpr const char* kRevocationListExpiring = "revocation_list_expiring";
-inline constexpr const char* kRevocationListUnused = "revocation_list_unused";
-inline constexpr const char* kSettingDiffers = "setting_differs";
-inline constexpr const char* kDescriptorsLow = "descriptors_low";
-inline constexpr const char* kInodesLow = "inodes_low";
-inline constexpr const char* kStoreKept = "store_kept";
-inline constexpr std::array kWarningKinds{
-    kCertificateExpired,  kCertificateExpiring, kSettingDiffers,        kDescriptorsLow,
-    kInodesLow,           kStoreKept,           kRevocationListMissing, kRevocationListExpiring,
-    kRevocationListUnused};
+struct NodeFacts;
 
 class WarningWatch {
  public:
+  using Judge = transport::NodeWarnings (*)(const NodeFacts&);
+
   /// The checks run on the node's loop for as long as the watch exists.
-  explicit WarningWatch(Node& node);
+  WarningWatch(Node& node, Judge judge);
 
   /// The warnings of this node and of the members that it reaches.
   std::shared_ptr<const transport::WarningBoard> board() const { return board_; }

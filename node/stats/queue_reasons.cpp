@@ -47,8 +47,9 @@ std::string nobody_consumes(const QueueFacts& facts) {
 }
 
 /// Says why a queue without consumers is in order; null if it is not.
-const char* purpose_of(broker::Parking parking) {
-  switch (parking) {
+const char* purpose_of(const QueueFacts& facts) {
+  if (!facts.consumers.empty()) return nullptr;
+  switch (facts.parking) {
     case broker::Parking::retry: return "its messages wait to expire into the dead-letter exchange";
     case broker::Parking::dead_letters: return "it collects dead letters";
     case broker::Parking::offline_session: return "it keeps messages for a client that is offline";
@@ -75,16 +76,6 @@ std::string pace_wait(const QueueFacts& facts) {
     if (one.held != 0) holders.push_back(&one);
   if (!holders.empty()) out += ": " + named_holders(holders);
   return out;
-}
-
-void add_pace_reasons(const QueueFacts& facts, std::vector<std::string>& out) {
-  const PaceFacts& pace = facts.pace;
-  if (pace.reached != broker::PaceLimit::none) out.push_back(pace_wait(facts));
-  if (pace.limits.max_unacked != 0 && pace.auto_ack_consumer)
-    out.push_back(fmt::format(
-        "consumer {} acknowledges automatically, so max-unacked does not limit its work; let it "
-        "subscribe with manual acknowledgements",
-        printable(*pace.auto_ack_consumer)));
 }
 
 /// Explains why the consumers are not taking the ready messages.
@@ -134,42 +125,13 @@ std::string consumers_wait(const QueueFacts& facts) {
          "prefetch of a whole channel is used up";
 }
 
-/// Requires: the queue groups its messages.
-void add_group_reasons(const QueueFacts& facts, std::vector<std::string>& out) {
-  const broker::LookAheadReport& ahead = facts.groups->look_ahead;
-  // A look-ahead that is full of small, free keys holds nothing up.
-  const bool has_large_key = ahead.largest && ahead.largest->waiting >= ahead.messages / 10;
-  if (ahead.is_full && (has_large_key || !ahead.has_free))
-    out.push_back(full_look_ahead_reason(*facts.groups));
+std::string sync_time_text(const QueueFacts& facts) {
+  return "a synced write to this node's disc takes " + milliseconds(facts.sync_s);
 }
 
-/// Adds the reasons why publishers to this queue are held up.
-void blocked(const QueueFacts& facts, std::vector<std::string>& out) {
-  if (!facts.alarm.empty()) out.push_back("publishers to all queues are blocked: " + facts.alarm);
-  if (!facts.hold.empty()) out.push_back("its publishers are held back: " + facts.hold);
-  for (const WaitFacts& wait : facts.waits)
-    out.push_back(fmt::format("{} in its virtual host {} on {}: {} ({}{})",
-                              wait.count == 1
-                                  ? "1 publishing connection"
-                                  : fmt::format("{} publishing connections", wait.count),
-                              wait.count == 1 ? "waits" : "wait", wait.node, wait.text,
-                              wait.count == 1 ? "" : "such as ", wait.example));
-}
-
-/// Assesses the confirm latency, which is the time until a majority of the replicas has the message
-/// on disc.
-void confirms(const QueueFacts& facts, QueueReasons& out) {
-  const bool slow = facts.confirm_s > kSlow_s, slow_disc = facts.sync_s > kSlow_s;
-  const std::string disc = "a synced write to this node's disc takes " + milliseconds(facts.sync_s);
-  const std::string confirm = "a confirm takes " + milliseconds(facts.confirm_s);
-  if (slow_disc) out.reasons.push_back(disc + " on average: it holds confirms up");
-  if (slow && !slow_disc && !facts.behind.empty())
-    out.reasons.push_back(
-        fmt::format("{} on average, and copies hold it up: {}", confirm, facts.behind.front()));
-  else if (slow && !slow_disc)
-    out.reasons.push_back(confirm + " on average");
-  if (facts.confirm_s > 0 && !slow) out.ruled_out.push_back(confirm);
-  if (facts.sync_s > 0 && !slow_disc) out.ruled_out.push_back(disc);
+/// A confirm waits until a majority of the replicas has the message on disc.
+std::string confirm_time_text(const QueueFacts& facts) {
+  return "a confirm takes " + milliseconds(facts.confirm_s);
 }
 
 }  // namespace
@@ -181,33 +143,100 @@ std::string span_text(Millis span) {
   return fmt::format("{} s", span / kSecond);
 }
 
-QueueReasons why_slow(const QueueFacts& facts) {
-  QueueReasons out;
-  auto& reasons = out.reasons;
-  blocked(facts, reasons);
-  const char* purpose = facts.consumers.empty() ? purpose_of(facts.parking) : nullptr;
-  if (purpose != nullptr)
-    out.ruled_out.push_back(fmt::format("it needs no consumer, because {}", purpose));
-  else if (facts.ready > 0 && facts.consumers.empty())
-    reasons.push_back(nobody_consumes(facts));
-  else if (facts.ready > 0 && facts.state == "running" &&
-           facts.pace.reached == broker::PaceLimit::none)
-    reasons.push_back(consumers_wait(facts));
-  add_pace_reasons(facts, reasons);
-  if (facts.groups) add_group_reasons(facts, reasons);
-  if (purpose == nullptr && facts.died > kRateNoise && facts.died > facts.out)
-    reasons.push_back(fmt::format(
-        "more messages leave unconsumed ({:.1f}/s: expired, dropped or rejected) than consumers "
-        "get ({:.1f}/s)",
-        facts.died, facts.out));
-  if (facts.dead_letters > 0)
-    reasons.push_back(
-        fmt::format("{} dead letters are kept until the queues behind exchange '{}' have them",
-                    facts.dead_letters, facts.dead_letter_exchange));
-  confirms(facts, out);
-  if (purpose == nullptr && facts.ready > 0 && facts.in > facts.out + facts.died + kRateNoise)
-    reasons.push_back(fmt::format("more messages come in ({:.1f}/s) than go out ({:.1f}/s)",
-                                  facts.in, facts.out + facts.died));
+namespace wait_checks {
+
+Lines waiting_publishers(const QueueFacts& facts) {
+  Lines out;
+  if (!facts.alarm.empty()) out.push_back("publishers to all queues are blocked: " + facts.alarm);
+  if (!facts.hold.empty()) out.push_back("its publishers are held back: " + facts.hold);
+  for (const WaitFacts& wait : facts.waits)
+    out.push_back(fmt::format("{} in its virtual host {} on {}: {} ({}{})",
+                              wait.count == 1
+                                  ? "1 publishing connection"
+                                  : fmt::format("{} publishing connections", wait.count),
+                              wait.count == 1 ? "waits" : "wait", wait.node, wait.text,
+                              wait.count == 1 ? "" : "such as ", wait.example));
+  return out;
+}
+
+Lines missing_consumers(const QueueFacts& facts) {
+  if (facts.ready == 0 || !facts.consumers.empty() || purpose_of(facts) != nullptr) return {};
+  return {nobody_consumes(facts)};
+}
+
+Lines busy_consumers(const QueueFacts& facts) {
+  if (facts.ready == 0 || facts.consumers.empty() || facts.state != "running" ||
+      facts.pace.reached != broker::PaceLimit::none)
+    return {};
+  return {consumers_wait(facts)};
+}
+
+Lines paced_deliveries(const QueueFacts& facts) {
+  const PaceFacts& pace = facts.pace;
+  Lines out;
+  if (pace.reached != broker::PaceLimit::none) out.push_back(pace_wait(facts));
+  if (pace.limits.max_unacked != 0 && pace.auto_ack_consumer)
+    out.push_back(fmt::format(
+        "consumer {} acknowledges automatically, so max-unacked does not limit its work; let it "
+        "subscribe with manual acknowledgements",
+        printable(*pace.auto_ack_consumer)));
+  return out;
+}
+
+Lines full_look_ahead(const QueueFacts& facts) {
+  if (!facts.groups) return {};
+  const broker::LookAheadReport& ahead = facts.groups->look_ahead;
+  // A look-ahead that is full of small, free keys holds nothing up.
+  const bool has_large_key = ahead.largest && ahead.largest->waiting >= ahead.messages / 10;
+  if (!ahead.is_full || (ahead.has_free && !has_large_key)) return {};
+  return {full_look_ahead_reason(*facts.groups)};
+}
+
+Lines dying_messages(const QueueFacts& facts) {
+  if (purpose_of(facts) != nullptr || facts.died <= std::max(kRateNoise, facts.out)) return {};
+  return {fmt::format(
+      "more messages leave unconsumed ({:.1f}/s: expired, dropped or rejected) than consumers "
+      "get ({:.1f}/s)",
+      facts.died, facts.out)};
+}
+
+Lines waiting_dead_letters(const QueueFacts& facts) {
+  if (facts.dead_letters == 0) return {};
+  return {fmt::format("{} dead letters are kept until the queues behind exchange '{}' have them",
+                      facts.dead_letters, facts.dead_letter_exchange)};
+}
+
+Lines slow_confirms(const QueueFacts& facts) {
+  if (facts.sync_s > kSlow_s) return {sync_time_text(facts) + " on average: it holds confirms up"};
+  if (facts.confirm_s <= kSlow_s) return {};
+  return {confirm_time_text(facts) + " on average" +
+          (facts.behind.empty() ? "" : ", and copies hold it up: " + facts.behind.front())};
+}
+
+Lines higher_inflow(const QueueFacts& facts) {
+  const double outflow = facts.out + facts.died;
+  if (purpose_of(facts) != nullptr || facts.ready == 0 || facts.in <= outflow + kRateNoise)
+    return {};
+  return {
+      fmt::format("more messages come in ({:.1f}/s) than go out ({:.1f}/s)", facts.in, outflow)};
+}
+
+Lines waiting_commits(const QueueFacts& facts) {
+  if (facts.waiting_commits == 0) return {};
+  return {fmt::format(
+      "{} committed transactions wait here for a target queue that is unavailable; their "
+      "deliveries count as unacknowledged",
+      facts.waiting_commits)};
+}
+
+}  // namespace wait_checks
+
+std::vector<std::string> ruled_out_causes(const QueueFacts& facts) {
+  std::vector<std::string> out;
+  if (const char* purpose = purpose_of(facts))
+    out.push_back(fmt::format("it needs no consumer, because {}", purpose));
+  if (facts.confirm_s > 0 && facts.confirm_s <= kSlow_s) out.push_back(confirm_time_text(facts));
+  if (facts.sync_s > 0 && facts.sync_s <= kSlow_s) out.push_back(sync_time_text(facts));
   return out;
 }
 

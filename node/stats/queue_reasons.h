@@ -1,6 +1,6 @@
 #pragma once
-// Explains why a queue is slow. It turns the known facts into a list of reasons, the most serious
-// first. The faults of a queue are in the table of conditions instead. Pure.
+// The facts about the flow of a queue's messages, and the checks with which the table of conditions
+// explains why they wait. Pure.
 
 #include <cstdint>
 #include <optional>
@@ -44,7 +44,7 @@ struct QueueFacts {
   std::string alarm;             ///< why publishers to all queues are blocked; "" = they are not
   std::string hold;              ///< why this queue's publishers are held back, and who they are
   std::vector<WaitFacts> waits;  ///< of the publishers in the queue's virtual host
-  std::uint64_t ready{0}, dead_letters{0};
+  std::uint64_t ready{0}, dead_letters{0}, waiting_commits{0};
   std::string dead_letter_exchange;
   PaceFacts pace;
   bool single_active{false};
@@ -57,10 +57,25 @@ struct QueueFacts {
   std::optional<KeyFacts> groups;   ///< if the queue groups its messages
 };
 
-struct QueueReasons {
-  std::vector<std::string> reasons, ruled_out;
-};
-QueueReasons why_slow(const QueueFacts& facts);
+namespace wait_checks {
+
+using Lines = std::vector<std::string>;
+
+Lines waiting_publishers(const QueueFacts& facts);
+Lines missing_consumers(const QueueFacts& facts);
+Lines busy_consumers(const QueueFacts& facts);
+Lines paced_deliveries(const QueueFacts& facts);
+Lines full_look_ahead(const QueueFacts& facts);
+Lines dying_messages(const QueueFacts& facts);
+Lines waiting_dead_letters(const QueueFacts& facts);
+Lines slow_confirms(const QueueFacts& facts);
+Lines higher_inflow(const QueueFacts& facts);
+Lines waiting_commits(const QueueFacts& facts);
+
+}  // namespace wait_checks
+
+/// The usual suspects that are not to blame, with the evidence.
+std::vector<std::string> ruled_out_causes(const QueueFacts& facts);
 
 /// Formats a duration roughly, such as "14 min" or "2 h".
 std::string span_text(Millis span);

@@ -48,6 +48,16 @@ bool only_awaits_elections(const ClusterFacts& facts) {
          2 * number_in(recovery, "queues_without_leader") >= facts.unavailable_queues;
 }
 
+Cases impairments_of_kind(const ClusterFacts& facts, bool is_slow, bool is_link) {
+  if (!facts.shows_details) return {};
+  Cases found;
+  for (const json::value& one : array_in(facts.status, "impaired"))
+    if ((text_view_in(one, "reason") == "slow") == is_slow &&
+        (!is_slow || one.as_object().contains("peer") == is_link))
+      found.push_back({text_in(one, "text"), "", text_in(one, "node")});
+  return found;
+}
+
 Cases shovels_in_state(const ClusterFacts& facts, std::string_view state) {
   Cases found;
   for (const json::value& row : facts.shovels)
@@ -136,7 +146,7 @@ Cases absent_nodes(const ClusterFacts& facts) {
 
 Cases alarms(const ClusterFacts& facts) {
   Cases found;
-  for (const json::value& alarm : array_in(facts.status, "alarms"))
+  for (const json::value& alarm : facts.alarms)
     found.push_back(case_of_node(
         text_in(alarm, "node"),
         fmt::format("is short of {}: its alarm makes publishers wait",
@@ -167,6 +177,45 @@ Cases impaired_nodes(const ClusterFacts& facts) {
   Cases found;
   for (const json::value& one : array_in(facts.status, "impaired"))
     found.push_back(case_of_node(text_in(one, "node"), "or one of its links is impaired"));
+  return found;
+}
+
+Cases uncounted_nodes(const ClusterFacts& facts) {
+  return impairments_of_kind(facts, false, false);
+}
+Cases slow_nodes(const ClusterFacts& facts) { return impairments_of_kind(facts, true, false); }
+Cases slow_links(const ClusterFacts& facts) { return impairments_of_kind(facts, true, true); }
+Cases vanished_nodes(const ClusterFacts& facts) { return facts.vanished_members; }
+Cases failed_discovery(const ClusterFacts& facts) { return facts.discovery_failures; }
+
+Cases disabled_flags(const ClusterFacts& facts) {
+  if (facts.flags_to_enable.empty()) return {};
+  return one_case(
+      fmt::format("All nodes are upgraded, but these feature flags are still disabled: {}. "
+                  "Run 'rabbitmqctl enable_feature_flag all', after which no node can go "
+                  "back to the earlier release",
+                  fmt::join(facts.flags_to_enable, ", ")));
+}
+
+Cases lack_of_room(const ClusterFacts& facts) {
+  Cases found;
+  for (const std::string& problem : facts.copies_without_room) found.push_back({problem});
+  return found;
+}
+
+Cases held_queues(const ClusterFacts& facts) {
+  constexpr std::size_t kPublishersNamed = 2;
+  Cases found;
+  for (const HeldQueueFacts& held : facts.holds) {
+    std::vector<std::string> named = held.named_publishers;
+    named.resize(facts.shows_details ? std::min(named.size(), kPublishersNamed) : 0);
+    found.push_back(
+        {.reason = fmt::format("Publishers are held back ({} waiting{}{}): {}", held.publishers,
+                               named.empty() ? "" : ": ", fmt::join(named, ", "), held.reason),
+         .vhost = held.vhost,
+         .name = held.name,
+         .about = held.is_delayed_exchange ? "exchange" : "queue"});
+  }
   return found;
 }
 

@@ -12,6 +12,13 @@
 
 namespace warren::server {
 
+struct HeldQueueFacts {
+  std::string vhost, name, reason;
+  bool is_delayed_exchange{false};
+  std::uint64_t publishers{0};
+  std::vector<std::string> named_publishers;
+};
+
 /// A part that was not examined stays empty.
 struct ClusterFacts {
   /// The user may see commands, and the details of nodes.
@@ -21,6 +28,12 @@ struct ClusterFacts {
   boost::json::object status, standby, migration;
   /// The rows of list_shovels, list_federation_links and list_quotas.
   boost::json::array shovels, links, quotas;
+  /// The alarms that this node obeys, as in the result of the method `alarms`.
+  boost::json::array alarms;
+  std::vector<HeldQueueFacts> holds;
+  std::vector<Evidence> vanished_members, discovery_failures;
+  std::vector<std::string> copies_without_room;
+  std::vector<std::string> flags_to_enable;  ///< those that `enable_feature_flag all` would enable
   std::uint64_t unavailable_queues{0};
   std::vector<Evidence> unavailable_examples;
   Millis backup_age_ms{0};
@@ -41,6 +54,14 @@ Cases alarms(const ClusterFacts& facts);
 Cases broken_links(const ClusterFacts& facts);
 Cases drained_nodes(const ClusterFacts& facts);
 Cases impaired_nodes(const ClusterFacts& facts);
+Cases uncounted_nodes(const ClusterFacts& facts);
+Cases slow_nodes(const ClusterFacts& facts);
+Cases slow_links(const ClusterFacts& facts);
+Cases vanished_nodes(const ClusterFacts& facts);
+Cases failed_discovery(const ClusterFacts& facts);
+Cases disabled_flags(const ClusterFacts& facts);
+Cases lack_of_room(const ClusterFacts& facts);
+Cases held_queues(const ClusterFacts& facts);
 Cases elections(const ClusterFacts& facts);
 /// Returns only the examples.
 Cases unavailable_queues(const ClusterFacts& facts);

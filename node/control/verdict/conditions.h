@@ -1,6 +1,6 @@
 #pragma once
-// The table of everything that can be wrong. `explain queue`, the problems, the verdict, the health
-// check, the metric, the alerts and the manual's reference derive from it. Pure.
+// The table of everything that can be wrong. `explain`, the problems, the verdict, the health
+// checks, the metrics, the alerts and the manual's reference derive from it. Pure.
 
 #include <cstddef>
 #include <cstdint>
@@ -11,9 +11,14 @@
 #include <variant>
 #include <vector>
 
+#include "cluster/transport/calls/warning_board.h"
+
 namespace warren::server {
 
 struct ClusterFacts;
+struct ExchangeHealth;
+struct NodeFacts;
+struct QueueFacts;
 struct QueueHealth;
 
 enum class Severity : std::uint8_t {
@@ -32,19 +37,25 @@ struct Evidence {
   std::string_view about{};
 };
 
-/// A check returns nothing unless its condition holds. That of a queue returns the lines of one
-/// reason, and that of the cluster returns each case.
-using QueueCheck = std::vector<std::string> (*)(const QueueHealth&);
+/// A check returns nothing unless its condition holds.
+template <class Facts>
+using CheckOf = std::vector<std::string> (*)(const Facts&);
+using QueueCheck = CheckOf<QueueHealth>;
+using ExchangeCheck = CheckOf<ExchangeHealth>;
+using NodeCheck = CheckOf<NodeFacts>;
+/// Finds why messages wait at this moment. That is no fault, so only `explain queue` says it.
+using WaitCheck = CheckOf<QueueFacts>;
 using ClusterCheck = std::vector<Evidence> (*)(const ClusterFacts&);
-/// The condition has a watch of its own, which reports its cases by the row's name.
-struct Watched {};
+/// The condition is a trend of a metric. Only its alert judges it, because Prometheus has the past.
+struct Trend {};
 
+/// conditions.yaml has the columns that a node does not need: the meaning and the alerts.
 struct Condition {
   std::string_view name;
   Severity severity{Severity::warning};
   /// The kind of object at which an operator should look, such as "queue" or "node".
   std::string_view about;
-  std::variant<Watched, QueueCheck, ClusterCheck> check{};
+  std::variant<ClusterCheck, NodeCheck, QueueCheck, ExchangeCheck, WaitCheck, Trend> check;
   /// The sentence of the verdict, in which % is the object. Without it, the reason is the sentence.
   std::string_view one{};
   /// Follows the number of many cases. Without it, each case has its own finding.
@@ -54,10 +65,14 @@ struct Condition {
   /// If it is set, the condition holds no message up, and this clause ends the explanation's first
   /// line.
   std::string_view summary{};
-  std::string_view meaning{};  ///< for the manual, in Markdown
+  /// The condition that this cause of a wait becomes if it lasts. `explain` then names only that.
+  std::string_view becomes{};
   std::string_view remedy{};
-  /// The alerts on more detailed metrics. A row without any gets one on `warren_conditions`.
-  std::string_view alerts{};
+
+  /// The verdict, the problems, the health check and the metric have this condition.
+  bool is_surveyed() const {
+    return !std::holds_alternative<WaitCheck>(check) && !std::holds_alternative<Trend>(check);
+  }
 };
 
 /// Order: the most urgent first.
@@ -65,17 +80,28 @@ std::span<const Condition> conditions();
 /// Null if this release does not know the name.
 const Condition* find_condition(std::string_view name);
 
-struct QueueCondition {
+struct FoundCondition {
   const Condition* row;
   std::vector<std::string> lines;
 };
-std::vector<QueueCondition> conditions_of(const QueueHealth& queue);
+
+/// Runs the checks that take facts of this type.
+template <class Facts>
+std::vector<FoundCondition> conditions_of(const Facts& facts) {
+  std::vector<FoundCondition> found;
+  for (const Condition& row : conditions())
+    if (const auto* check = std::get_if<CheckOf<Facts>>(&row.check))
+      if (auto lines = (*check)(facts); !lines.empty()) found.push_back({&row, std::move(lines)});
+  return found;
+}
+
+transport::NodeWarnings warnings_of_node(const NodeFacts& node);
 
 /// What `explain queue` says of the conditions that hold.
 struct ExplainedConditions {
   std::vector<std::string> obstacles, notes;
   std::string summary;
 };
-ExplainedConditions explain_conditions(const QueueHealth& queue);
+ExplainedConditions explain_conditions(const QueueHealth& queue, const QueueFacts& flow);
 
 }  // namespace warren::server

@@ -73,16 +73,8 @@ Lines given_up(const QueueHealth& queue) {
                   queue.given_up, span_text(age_ms))};
 }
 
-/// The alert QueueStuck waits as long.
-bool may_be_at_work(const QueueHealth& queue) {
-  constexpr Millis kLongestJobMs = 600'000;
-  return queue.progress.stall == broker::Stall::hung_consumer && !queue.has_own_patience &&
-         queue.stalled_ms < kLongestJobMs;
-}
-
 Lines stuck(const QueueHealth& queue) {
-  if (queue.progress.stall == broker::Stall::no_consumer || may_be_at_work(queue)) return {};
-  return line_of(queue.stall);
+  return queue.progress.stall == broker::Stall::no_consumer ? Lines{} : line_of(queue.stall);
 }
 
 /// Abandoned queues can be many, and must not hide the other stuck ones.
@@ -98,13 +90,15 @@ Lines missing_keys(const QueueHealth& queue) { return line_of(queue.missing_keys
 
 Lines tied_policies(const QueueHealth& queue) { return queue.ties; }
 
+Lines tied_exchange_policies(const ExchangeHealth& exchange) { return exchange.ties; }
+
 Lines paused(const QueueHealth& queue) { return line_if(queue.is_paused); }
 
 /// A parked queue keeps its messages on purpose, and a stuck one is reported as such.
 Lines growing(const QueueHealth& queue) {
   const std::uint64_t messages = queue.ready + queue.unacked;
   if (queue.gain <= 0 || messages == 0 || queue.progress.parking != broker::Parking::none ||
-      (queue.progress.stall != broker::Stall::none && !may_be_at_work(queue)))
+      queue.progress.stall != broker::Stall::none)
     return {};
   const std::string cause = cause_of_growth(queue);
   if (cause.empty()) return {};

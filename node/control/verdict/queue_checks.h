@@ -25,8 +25,6 @@ struct QueueHealth {
   double gain{0};    ///< messages a second
 
   std::string stall;
-  Millis stalled_ms{0};
-  bool has_own_patience{false};  ///< a policy sets stuck-after
 
   std::string dead_letter_exchange;
   std::string missing_route;  ///< why the dead letters that it has sent cannot arrive
@@ -35,6 +33,10 @@ struct QueueHealth {
   /// Messages that the delivery limit has dropped for lack of a dead letter exchange.
   std::uint64_t given_up{0};
   Millis given_up_ms{0};  ///< the wall time of the last one; 0 = never
+};
+
+struct ExchangeHealth {
+  std::vector<std::string> ties;
 };
 
 namespace queue_checks {
@@ -55,11 +57,9 @@ Lines full(const QueueHealth& queue);
 Lines unordered_consumer(const QueueHealth& queue);
 Lines missing_keys(const QueueHealth& queue);
 Lines tied_policies(const QueueHealth& queue);
+Lines tied_exchange_policies(const ExchangeHealth& exchange);
 Lines paused(const QueueHealth& queue);
 Lines growing(const QueueHealth& queue);
-
-/// The queue is stuck for a consumer that may merely have a long job.
-bool may_be_at_work(const QueueHealth& queue);
 
 }  // namespace queue_checks
 

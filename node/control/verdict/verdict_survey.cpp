@@ -1,7 +1,6 @@
 #include "node/control/verdict/verdict_survey.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <memory>
@@ -13,13 +12,13 @@
 #include "base/plumbing/json_reader.h"
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/feature_flags.h"
-#include "cluster/membership/impairments.h"
 #include "node/app/balancing.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/publish_holds.h"
 #include "node/control/cluster_status.h"
 #include "node/control/verdict/verdict.h"
 #include "node/migration/core/record.h"
+#include "node/runtime/node_brief.h"
 #include "node/runtime/own_call.h"
 #include "node/runtime/warning_watch.h"
 #include "node/stats/sampler.h"
@@ -49,7 +48,7 @@ class VerdictSurvey : public std::enable_shared_from_this<VerdictSurvey> {
     ++open_parts_;
     gather_cluster_status(call_, [self](json::object status) {
       self->facts_.status = std::move(status);
-      self->call_.app_runs() ? self->find_unavailable_queues() : self->end_part();
+      self->call_.app_runs() ? self->count_unavailable_queues() : self->end_part();
     });
     end_part();
   }
@@ -154,23 +153,16 @@ class VerdictSurvey : public std::enable_shared_from_this<VerdictSurvey> {
 
   /// A node or a link concerns every virtual host.
   void collect_node_reports() {
-    const membership::MemberTable& table = call_.app->group()->table();
-    for (const membership::Impairment& one : membership::impairments(table)) {
-      const char* slow = one.peer == raft::kNoNode ? "node_slow" : "link_slow";
-      verdict_.add(one.reason == membership::Reason::slow ? slow : "node_not_counted",
-                   {one.text, "", table.name(one.node)});
-    }
-    for (const std::string& problem : call_.app->balancing().summary().problems)
-      verdict_.add("no_room", {problem});
+    facts_.copies_without_room = call_.app->balancing().summary().problems;
     for (const transport::NodeWarning& one : call_.node.warnings->board()->warnings())
       verdict_.add(one.kind, {one.text, "", one.node});
     for (const auto& one : call_.node.cluster().lifecycle().discovery_watch().problems())
-      verdict_.add(one.kind, {one.text, "", one.node});
-    add_disabled_flags();
+      (one.kind == "node_vanished" ? facts_.vanished_members : facts_.discovery_failures)
+          .push_back({one.text, "", one.node});
+    collect_disabled_flags();
   }
 
-  /// The flags are a problem as soon as `enable_feature_flag all` would enable them.
-  void add_disabled_flags() {
+  void collect_disabled_flags() {
     ClusterService& cluster = call_.node.cluster();
     std::vector<membership::FlagView> others;
     for (const std::string& name : cluster.other_names()) {
@@ -180,31 +172,17 @@ class VerdictSurvey : public std::enable_shared_from_this<VerdictSurvey> {
     }
     const auto flags =
         membership::flags_to_enable(release(), "all", false, cluster.flags(), others, {});
-    if (!flags || flags->empty()) return;
-    verdict_.add(
-        "flags_disabled",
-        {fmt::format("All nodes are upgraded, but these feature flags are still disabled: {}. "
-                     "Run 'rabbitmqctl enable_feature_flag all', after which no node can go "
-                     "back to the earlier release",
-                     fmt::join(*flags, ", "))});
+    if (flags) facts_.flags_to_enable.assign(flags->begin(), flags->end());
   }
 
-  void find_unavailable_queues() {
-    UncountedQueues::Reports reports{absent_members(facts_.status), call_.node.loop().wall_ms(),
-                                     first_new_queue_};
-    // The walk ends before this object does, because each of its steps holds this object.
-    reports.on_unavailable = [this](const metadata::QueueDef& def) {
-      if (!watches(def.vhost)) return;
-      if (++facts_.unavailable_queues <= kQueuesNamed)
+  void count_unavailable_queues() {
+    // The walk holds this object until it ends.
+    const auto count = [this](const metadata::QueueDef& def) {
+      if (watches(def.vhost) && ++facts_.unavailable_queues <= kQueuesNamed)
         facts_.unavailable_examples.push_back({"", def.vhost, def.name});
     };
-    call_.node.loop().background_tasks().add(
-        "verdict", [self = shared_from_this(),
-                    walk = std::make_shared<UncountedQueues>(call_.broker(), reports)] {
-          if (self->call_.app_runs() && walk->step(self->call_.broker())) return true;
-          self->end_part();
-          return false;
-        });
+    find_unavailable_queues(call_, facts_.status, first_new_queue_, count,
+                            [self = shared_from_this()] { self->end_part(); });
   }
 
   void end_part() {
@@ -221,6 +199,7 @@ class VerdictSurvey : public std::enable_shared_from_this<VerdictSurvey> {
   }
 
   void collect_own_facts() {
+    facts_.alarms = alarms_json(call_.node);
     collect_holds();
     const auto backup = broker::last_backup(call_.broker().catalogue());
     if (backup && facts_.shows_details)
@@ -236,21 +215,14 @@ class VerdictSurvey : public std::enable_shared_from_this<VerdictSurvey> {
   }
 
   void collect_holds() {
-    constexpr std::size_t kPublishersNamed = 2;
     for (const auto& held : call_.broker().alarms().holds().list()) {
       if (!watches(held.queue->vhost)) continue;
-      std::vector<std::string> named;
+      HeldQueueFacts& facts = facts_.holds.emplace_back(
+          HeldQueueFacts{held.queue->vhost, held.queue->name,
+                         broker::hold_reason(call_.broker(), *held.queue, held.hold),
+                         static_cast<bool>(held.queue->delays), held.publishers.count});
       for (const broker::HeldPublisher& one : held.publishers.named)
-        if (facts_.shows_details && named.size() < kPublishersNamed)
-          named.push_back(one.user + " on " + one.connection);
-      verdict_.add("publishers_held",
-                   {.reason = fmt::format(
-                        "Publishers are held back ({} waiting{}{}): {}", held.publishers.count,
-                        named.empty() ? "" : ": ", fmt::join(named, ", "),
-                        broker::hold_reason(call_.broker(), *held.queue, held.hold)),
-                    .vhost = held.queue->vhost,
-                    .name = held.queue->name,
-                    .about = held.queue->delays ? "exchange" : "queue"});
+        facts.named_publishers.push_back(one.user + " on " + one.connection);
     }
   }
 
@@ -295,6 +267,22 @@ void list_problems(AdminCall& call) {
 }
 
 }  // namespace
+
+void find_unavailable_queues(const AdminCall& call, const json::object& status,
+                             metadata::QueueUid first_new_queue,
+                             std::function<void(const metadata::QueueDef&)> each,
+                             std::function<void()> then) {
+  UncountedQueues::Reports reports{absent_members(status), call.node.loop().wall_ms(),
+                                   first_new_queue};
+  reports.on_unavailable = std::move(each);
+  call.node.loop().background_tasks().add(
+      "verdict", [call, then = std::move(then),
+                  walk = std::make_shared<UncountedQueues>(call.broker(), reports)] {
+        if (call.app_runs() && walk->step(call.broker())) return true;
+        then();
+        return false;
+      });
+}
 
 void gather_verdict(const AdminCall& call, std::function<void(json::object, json::object)> then) {
   const auto answer = [&node = call.node, then = std::move(then)](json::object status,

@@ -14,6 +14,13 @@ void gather_verdict(
     const AdminCall& call,
     std::function<void(boost::json::object status, boost::json::object verdict)> then);
 
+/// Finds the cases of `queue_unavailable`, given the result of cluster_status. Queues from
+/// `first_new_queue` on may still elect their first leader. `then` also runs if the app stops.
+void find_unavailable_queues(const AdminCall& call, const boost::json::object& status,
+                             metadata::QueueUid first_new_queue,
+                             std::function<void(const metadata::QueueDef&)> each,
+                             std::function<void()> then);
+
 void add_verdict_methods(AdminTable& table);
 
 }  // namespace warren::server

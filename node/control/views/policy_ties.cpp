@@ -1,5 +1,8 @@
 #include "node/control/views/policy_ties.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <map>
 #include <memory>
 #include <string>
@@ -10,6 +13,8 @@
 #include "cluster/metadata/walk.h"
 #include "node/app/app.h"
 #include "node/broker/broker.h"
+#include "node/control/verdict/conditions.h"
+#include "node/control/verdict/queue_checks.h"
 
 namespace warren::server {
 
@@ -25,16 +30,15 @@ class PolicyTieWalk {
   bool step() {
     const metadata::Catalogue& catalogue = call_.broker().catalogue();
     if (queues_.some(catalogue, &metadata::Vhost::queues, kObjectsPerStep,
-                     [this](const auto&, const auto& def) { check(tied_queues_, def); }))
+                     [this](const auto&, const auto& def) { check<QueueHealth>(def); }))
       return true;
     if (exchanges_.some(catalogue, &metadata::Vhost::exchanges, kObjectsPerStep,
                         [this](const auto&, const auto& def) {
-                          if (!def.name.empty()) check(tied_exchanges_, def);
+                          if (!def.name.empty()) check<ExchangeHealth>(def);
                         }))
       return true;
-    for (const Tally* tally : {&tied_queues_, &tied_exchanges_})
-      if (tally->unnamed != 0)
-        call_.sink->row({{"kind", tally->kind}, {"unnamed", tally->unnamed}});
+    for (const auto& [kind, tally] : tallies_)
+      if (tally.unnamed != 0) call_.sink->row({{"kind", kind}, {"unnamed", tally.unnamed}});
     return false;
   }
 
@@ -43,33 +47,36 @@ class PolicyTieWalk {
   static constexpr std::size_t kNamedPerPair = 5, kNamedPerKind = 20, kObjectsPerStep = 16;
 
   struct Tally {
-    const char* kind;
     std::size_t named{0}, unnamed{0};
     std::map<std::tuple<std::string, std::string, std::string>, std::size_t> named_by_pair{};
   };
 
-  template <class Definition>
-  void check(Tally& tally, const Definition& def) {
+  template <class Health, class Definition>
+  void check(const Definition& def) {
     const std::vector<broker::PolicyTie> ties = call_.broker().policy_choices.ties_of(def);
     if (ties.empty()) return;
+    Health health;
+    for (const broker::PolicyTie& tie : ties) health.ties.push_back(broker::describe_tie(tie));
     const broker::PolicyTie& first = ties.front();
-    if (tally.named == kNamedPerKind ||
-        ++tally.named_by_pair[{def.vhost, first.winner->name, first.losers.front()->name}] >
-            kNamedPerPair) {
-      ++tally.unnamed;
-      return;
+    for (const auto& [row, lines] : conditions_of(health)) {
+      Tally& tally = tallies_[row->name];
+      if (tally.named == kNamedPerKind ||
+          ++tally.named_by_pair[{def.vhost, first.winner->name, first.losers.front()->name}] >
+              kNamedPerPair) {
+        ++tally.unnamed;
+        continue;
+      }
+      ++tally.named;
+      call_.sink->row({{"kind", row->name},
+                       {"vhost", def.vhost},
+                       {"name", def.name},
+                       {"reason", fmt::format("{}", fmt::join(lines, "; "))}});
     }
-    ++tally.named;
-    std::string reason;
-    for (const broker::PolicyTie& tie : ties)
-      reason += (reason.empty() ? "" : "; ") + broker::describe_tie(tie);
-    call_.sink->row(
-        {{"kind", tally.kind}, {"vhost", def.vhost}, {"name", def.name}, {"reason", reason}});
   }
 
   const AdminCall call_;
   metadata::VhostWalk<> queues_, exchanges_;
-  Tally tied_queues_{"policies_tie"}, tied_exchanges_{"exchange_policies_tie"};
+  std::map<std::string_view, Tally> tallies_;
 };
 
 void list_policy_ties(AdminCall& call) {

@@ -229,8 +229,6 @@ QueueHealth health_of_queue(const AdminCall& call, const metadata::QueueDef& def
   out.consumers = stats.consumers;
   out.progress = stats.progress;
   out.stall = stall_text(def, stats);
-  out.stalled_ms = stats.stall.lasted_ms;
-  out.has_own_patience = queue->settings().stuck_after_ms.has_value();
   out.reached_limit = reached_limit(queue->settings(), stats);
   put_dead_letter_facts(out, broker, def, *queue, stats);
   if (stats.consumers != 0) out.unordered_consumer = unordered_consumer_reason(broker, *queue);

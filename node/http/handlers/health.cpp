@@ -8,6 +8,7 @@
 #include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 #include "cluster/membership/readiness.h"
+#include "node/control/verdict/cluster_checks.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -43,11 +44,11 @@ void check_passes(const CallRef& call) { call->ok(json::object{{"status", "ok"}}
 namespace {
 
 void check_alarms_of(const CallRef& call, const std::function<bool(const std::string&)>& counts) {
-  json::array alarms;
+  server::ClusterFacts facts;
   for (const auto& [node, resource] : call->broker().alarms().list())
-    if (counts(node)) alarms.push_back(json::object{{"node", node}, {"resource", resource}});
-  if (alarms.empty()) return check_passes(call);
-  failed(call, "There are alarms in effect", {{"alarms", std::move(alarms)}});
+    if (counts(node)) facts.alarms.push_back(json::object{{"node", node}, {"resource", resource}});
+  if (server::cluster_checks::alarms(facts).empty()) return check_passes(call);
+  failed(call, "There are alarms in effect", {{"alarms", std::move(facts.alarms)}});
 }
 
 void check_by(const CallRef& call, const char* method) {

@@ -28,7 +28,7 @@ void get_problems(const CallRef& call) {
 
 void check_condition(const CallRef& call) {
   const server::Condition* condition = server::find_condition(call->at("kind"));
-  if (condition == nullptr) return call->not_found();
+  if (condition == nullptr || !condition->is_surveyed()) return call->not_found();
   call->gather({"list_problems", {{"with_rates", true}}},
                [call, condition](const boost::json::array& rows) {
                  const std::string failure = server::failure_of_check(rows, *condition);

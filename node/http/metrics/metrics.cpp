@@ -111,7 +111,8 @@ void memory_breakdown(server::Node& node, const std::function<void(Response)>& a
 
 void put_conditions(MetricsText& text, server::Node& node, const boost::json::array& problems) {
   std::vector<std::string_view> kinds{server::kNotExamined};
-  for (const server::Condition& row : server::conditions()) kinds.push_back(row.name);
+  for (const server::Condition& row : server::conditions())
+    if (row.is_surveyed()) kinds.push_back(row.name);
   const std::string& cluster = node.app()->broker().options().cluster_name;
   text.family("warren_conditions", Metric::gauge, "Cases of each condition in the whole cluster");
   for (const std::string_view kind : kinds)

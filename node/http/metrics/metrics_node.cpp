@@ -9,6 +9,7 @@
 
 #include "base/release.h"
 #include "node/control/admin_values.h"
+#include "node/control/verdict/conditions.h"
 #include "node/http/metrics/metrics_balancing.h"
 #include "node/http/metrics/metrics_damage.h"
 #include "node/http/metrics/metrics_flow.h"
@@ -430,9 +431,10 @@ void put_warnings(MetricsText& text, const server::Node& node) {
   const auto warnings = node.warnings->own();
   text.family("warren_node_warnings", gauge,
               "Conditions on this node that will cause a failure unless an operator acts");
-  for (const std::string_view kind : server::kWarningKinds) {
-    const auto count = std::ranges::count(warnings, kind, &transport::NodeWarning::kind);
-    text.series(labels({{"kind", kind}}), static_cast<double>(count));
+  for (const server::Condition& row : server::conditions()) {
+    if (!std::holds_alternative<server::NodeCheck>(row.check)) continue;
+    const auto count = std::ranges::count(warnings, row.name, &transport::NodeWarning::kind);
+    text.series(labels({{"kind", row.name}}), static_cast<double>(count));
   }
 }
 

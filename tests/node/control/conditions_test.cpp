@@ -13,7 +13,8 @@
 #include "base/plumbing/json_reader.h"
 #include "node/control/verdict/queue_checks.h"
 #include "node/control/verdict/verdict.h"
-#include "node/runtime/warning_watch.h"
+#include "node/runtime/node_facts.h"
+#include "node/stats/queue_reasons.h"
 
 namespace warren::server {
 namespace {
@@ -25,14 +26,6 @@ using testing::ElementsAre, testing::HasSubstr, testing::IsEmpty;
 constexpr Millis kOneMinuteMs = 60'000, kOneHourMs = 60 * kOneMinuteMs;
 
 json::object parsed_object(const char* text) { return json::parse(text).as_object(); }
-
-QueueHealth holding_a_job_for(Millis span) {
-  return {.unacked = 1,
-          .consumers = 1,
-          .progress = {1, Stall::hung_consumer},
-          .stall = "why",
-          .stalled_ms = span};
-}
 
 /// A queue for each row, and words that both the verdict and `explain` must have.
 std::map<std::string_view, std::pair<QueueHealth, std::string>> sick_queues() {
@@ -48,13 +41,49 @@ std::map<std::string_view, std::pair<QueueHealth, std::string>> sick_queues() {
       {"groups_unordered", {{.unordered_consumer = "why"}, "why"}},
       {"group_key_missing", {{.missing_keys = "why"}, "why"}},
       {"queue_growing", {{.ready = 1, .gain = 2}, "gains 2.0/s"}},
-      {"queue_stuck", {holding_a_job_for(10 * kOneMinuteMs), "is stuck: why"}},
+      {"queue_stuck", {{.progress = {1, Stall::hung_consumer}, .stall = "why"}, "is stuck: why"}},
       {"queue_unconsumed", {{.progress = {1, Stall::no_consumer}, .stall = "why"}, "why"}},
       {"dead_letters_dropped", {{.missing_route = "{why}"}, "loses its dead letters: {why}"}},
       {"dead_letters_kept",
        {{.missing_route = "why", .keeps_refused = true, .dead_letters = 7}, "why (7 waiting)"}},
       {"messages_given_up",
        {{.now_ms = kOneHourMs, .given_up = 3, .given_up_ms = 1}, "has dropped 3"}},
+  };
+}
+
+std::map<std::string_view, NodeFacts> sick_nodes() {
+  using net::ListState;
+  const auto list = [](ListState state) {
+    return NodeFacts{.now_ms = 99'000,
+                     .revocation = std::make_shared<net::RevocationReport>(
+                         net::RevocationReport{.lists = {{.state = state, .next_update = 100}}})};
+  };
+  return {
+      {"certificate_expired", {.now_ms = 2, .certificates = {{.wall_ms = 1}}}},
+      {"certificate_expiring", {.now_ms = 2, .certificates = {{.wall_ms = 3}}}},
+      {"revocation_list_missing", list(ListState::outdated)},
+      {"revocation_list_unused", list(ListState::unused)},
+      {"revocation_list_expiring", list(ListState::in_force)},
+      {"inodes_low", {.host = {.inodes = 100, .free_inodes = 9}}},
+      {"descriptors_low", {.host = {.descriptors = 81, .descriptors_max = 100}}},
+      {"store_kept", {.host = {.kept_stores = {"store.1"}}}},
+      {"setting_differs",
+       {.settings = {{"key", "1"}}, .settings_of_members = {{"b", {{"key", "2"}}}}}},
+  };
+}
+
+std::map<std::string_view, QueueFacts> waiting_queues() {
+  return {
+      {"publishers_waiting", {.hold = "why"}},
+      {"consumers_missing", {.ready = 1}},
+      {"consumers_busy", {.ready = 1, .consumers = {ConsumerFacts{}}}},
+      {"deliveries_paced", {.pace = {.reached = broker::PaceLimit::rate}}},
+      {"look_ahead_full", {.groups = KeyFacts{{.is_full = true}}}},
+      {"messages_dying", {.died = 1}},
+      {"dead_letters_waiting", {.dead_letters = 1}},
+      {"confirms_slow", {.confirm_s = 1}},
+      {"inflow_higher", {.state = "paused", .ready = 1, .consumers = {ConsumerFacts{}}, .in = 1}},
+      {"commits_waiting", {.waiting_commits = 1}},
   };
 }
 
@@ -65,7 +94,15 @@ std::map<std::string_view, ClusterFacts> sick_clusters() {
       {"node_stopped", {.stopped_node = "a"}},
       {"no_majority", status(R"({"can_lose":{"last_resort":"force_boot"}})")},
       {"node_absent", status(R"({"disk_nodes":["a"]})")},
-      {"alarm", status(R"({"alarms":[{"node":"a","resource":"memory"}]})")},
+      {"alarm", {.alarms = rows(R"({"node":"a","resource":"memory"})")}},
+      {"node_not_counted", status(R"({"impaired":[{"reason":"broken_link","peer":"b"}]})")},
+      {"node_slow", status(R"({"impaired":[{"reason":"slow"}]})")},
+      {"link_slow", status(R"({"impaired":[{"reason":"slow","peer":"b"}]})")},
+      {"node_vanished", {.vanished_members = {Evidence{"why"}}}},
+      {"discovery_failed", {.discovery_failures = {Evidence{"why"}}}},
+      {"flags_disabled", {.flags_to_enable = {"logouts"}}},
+      {"no_room", {.copies_without_room = {"why"}}},
+      {"publishers_held", {.holds = {HeldQueueFacts{"/", "q", "why"}}}},
       {"partition", status(R"({"partitions":{"a":["b"]}})")},
       {"maintenance", status(R"({"maintenance_status":{"a":"marked for maintenance"}})")},
       {"node_impaired",
@@ -96,9 +133,10 @@ Verdict verdict_on(const ClusterFacts& facts) {
   return verdict;
 }
 
-Verdict verdict_on(const QueueHealth& queue) {
+template <class Facts>
+Verdict verdict_on(const Facts& facts) {
   Verdict verdict;
-  for (const auto& [row, lines] : conditions_of(queue))
+  for (const auto& [row, lines] : conditions_of(facts))
     verdict.add(row->name, {lines.front(), "/", "q"});
   return verdict;
 }
@@ -106,11 +144,10 @@ Verdict verdict_on(const QueueHealth& queue) {
 Verdict verdict_with(const Condition& row) {
   if (std::holds_alternative<QueueCheck>(row.check))
     return verdict_on(sick_queues().at(row.name).first);
-  if (std::holds_alternative<ClusterCheck>(row.check))
-    return verdict_on(sick_clusters().at(row.name));
-  Verdict verdict;
-  verdict.add(row.name, {"what its watch says", "", "a"});
-  return verdict;
+  if (std::holds_alternative<NodeCheck>(row.check)) return verdict_on(sick_nodes().at(row.name));
+  if (std::holds_alternative<ExchangeCheck>(row.check))
+    return verdict_on(ExchangeHealth{.ties = {"why"}});
+  return verdict_on(sick_clusters().at(row.name));
 }
 
 std::vector<std::string> finding_texts(const Verdict& verdict, const char* field = "text") {
@@ -131,7 +168,10 @@ std::string text_of_tree_file(const char* name) {
 }
 
 TEST(ConditionsTest, NoneHoldsForAHealthyQueueOrCluster) {
-  EXPECT_THAT(conditions_of({}), IsEmpty());
+  EXPECT_THAT(conditions_of(QueueHealth{}), IsEmpty());
+  EXPECT_THAT(conditions_of(QueueFacts{}), IsEmpty());
+  EXPECT_THAT(conditions_of(ExchangeHealth{}), IsEmpty());
+  EXPECT_THAT(conditions_of(NodeFacts{}), IsEmpty());
   const Verdict verdict = verdict_on(ClusterFacts{});
   EXPECT_EQ(verdict.to_json()["level"], "good");
   for (const Condition& row : conditions())
@@ -140,6 +180,7 @@ TEST(ConditionsTest, NoneHoldsForAHealthyQueueOrCluster) {
 
 TEST(ConditionsTest, EachIsInTheVerdictTheProblemsTheMetricAndTheHealthCheck) {
   for (const Condition& row : conditions()) {
+    if (!row.is_surveyed()) continue;
     SCOPED_TRACE(row.name);
     const Verdict verdict = verdict_with(row);
     EXPECT_THAT(finding_texts(verdict, "kind"), ElementsAre(row.name));
@@ -153,14 +194,36 @@ TEST(ConditionsTest, EachIsInTheVerdictTheProblemsTheMetricAndTheHealthCheck) {
 
 TEST(ConditionsTest, EachIsInTheManualAndHasAnAlert) {
   const std::string page = text_of_tree_file("docs/reference/conditions.md");
-  const std::string rules = text_of_tree_file("deploy/monitoring/rules.yml");
+  const std::string alerts = text_of_tree_file("docs/repair/alerts.md");
   for (const Condition& row : conditions()) {
-    const std::string name(row.name), alert(row.alerts.substr(0, row.alerts.find(' ')));
-    EXPECT_TRUE(page.find("| `" + name + "` |") != std::string::npos) << name;
-    EXPECT_TRUE(rules.find(alert.empty() ? "warren_conditions{kind=\"" + name + "\"}"
-                                         : "alert: " + alert + "\n") != std::string::npos)
+    const std::string name = "`" + std::string(row.name) + "`";
+    EXPECT_TRUE(page.find("| " + name + " |") != std::string::npos) << name;
+    EXPECT_NE(alerts.find("[" + name + "]") != std::string::npos,
+              std::holds_alternative<WaitCheck>(row.check))
         << name;
   }
+}
+
+TEST(ConditionsTest, EachCauseOfAWaitIsExplained) {
+  for (const Condition& row : conditions()) {
+    if (!std::holds_alternative<WaitCheck>(row.check)) continue;
+    SCOPED_TRACE(row.name);
+    const QueueFacts flow = waiting_queues().at(row.name);
+    const std::vector<FoundCondition> found = conditions_of(flow);
+    ASSERT_EQ(found.size(), 1U);
+    EXPECT_EQ(found.front().row, &row);
+    EXPECT_EQ(explain_conditions({}, flow).obstacles, found.front().lines);
+    EXPECT_TRUE(row.becomes.empty() || find_condition(row.becomes) != nullptr);
+  }
+}
+
+TEST(ConditionsTest, OnlyMonitorsLearnWhoseMessagesAreHeldBack) {
+  ClusterFacts facts{.holds = {HeldQueueFacts{"/", "q", "why", false, 3, {"a", "b", "c"}}}};
+  EXPECT_THAT(finding_texts(verdict_on(facts)),
+              ElementsAre("Publishers are held back (3 waiting: a, b): why"));
+  facts.shows_details = false;
+  EXPECT_THAT(finding_texts(verdict_on(facts)),
+              ElementsAre("Publishers are held back (3 waiting): why"));
 }
 
 TEST(ConditionsTest, ExplainSaysWhatTheVerdictSaysOfAQueue) {
@@ -168,34 +231,26 @@ TEST(ConditionsTest, ExplainSaysWhatTheVerdictSaysOfAQueue) {
     SCOPED_TRACE(name);
     const auto& [queue, words] = sick;
     EXPECT_THAT(finding_texts(verdict_on(queue)), ElementsAre(HasSubstr(words)));
-    const ExplainedConditions said = explain_conditions(queue);
+    const ExplainedConditions said = explain_conditions(queue, {});
     EXPECT_THAT(testing::PrintToString(std::tie(said.obstacles, said.notes, said.summary)),
                 HasSubstr(words));
     EXPECT_NE(said.obstacles.empty(), said.summary.empty());
   }
 }
 
-TEST(ConditionsTest, EachWarningOfANodeHasARow) {
-  for (const char* kind : kWarningKinds) EXPECT_NE(find_condition(kind), nullptr) << kind;
-}
-
 TEST(ConditionsTest, AFullAPausedAndAnUnreadableQueueSaySo) {
   EXPECT_THAT(
       explain_conditions(
-          {.is_unreadable = true, .is_paused = true, .reached_limit = "max-length 40"})
+          {.is_unreadable = true, .is_paused = true, .reached_limit = "max-length 40"}, {})
           .obstacles,
       ElementsAre(HasSubstr("cannot read its messages"),
                   "it is full (max-length 40) and refuses messages", HasSubstr("resume_queue")));
 }
 
-TEST(ConditionsTest, AJobInWorkIsHealthyUnlessAPolicyAllowsLessTime) {
-  QueueHealth queue = holding_a_job_for(9 * kOneMinuteMs);
-  queue.ready = 5;
-  queue.gain = 1;
-  queue.now_ms = kOneHourMs;
+TEST(ConditionsTest, AFewJobsBehindOneInWorkAreNoGrowth) {
+  const QueueHealth queue{
+      .ready = 5, .unacked = 1, .consumers = 1, .progress = {1}, .now_ms = kOneHourMs, .gain = 1};
   EXPECT_THAT(conditions_of(queue), IsEmpty());
-  queue.has_own_patience = true;
-  EXPECT_THAT(finding_texts(verdict_on(queue), "kind"), ElementsAre("queue_stuck"));
 }
 
 TEST(ConditionsTest, ABurstIsNoGrowthUntilItsMessagesHaveWaited) {
