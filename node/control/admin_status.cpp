@@ -12,11 +12,12 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/resources/memory_report.h"
+#include "node/control/verdict/conditions.h"
 #include "node/net/client_ports.h"
-#include "node/net/tls.h"
 #include "node/runtime/certificate_expiry.h"
 #include "node/runtime/cluster_service.h"
 #include "cluster/lifecycle/peer_status.h"
+#include "node/runtime/node_facts.h"
 #include "node/runtime/version.h"
 #include "node/runtime/warning_watch.h"
 #include "node/stats/figures.h"
@@ -320,6 +321,29 @@ void fail_with_listeners(const AdminCall& call, const Error& error, std::vector<
   });
 }
 
+/// Judges the certificates in `files` as the table of conditions does, but with the caller's notice.
+void answer_about_certificates(const AdminCall& call, const std::set<std::string>& files,
+                               const std::set<CertificateExpiry>& read, Millis notice_ms, const std::string& notice) {
+  const Millis now = call.node.loop().wall_ms();
+  for (const std::string& file : files)
+    if (std::ranges::count(read, file, &CertificateExpiry::path) == 0)
+      return call.sink->fail(Errc::io, "no certificate can be read from " + file);
+  std::string lines;
+  std::set<std::string> expiring;
+  for (CertificateExpiry one : read) {
+    one.warn_from_ms = one.wall_ms - notice_ms;
+    if (conditions_of(NodeFacts{.now_ms = now, .certificates = {one}}).empty()) continue;
+    lines += "\n" + one_line(fmt::format("{} ends {:%b %e %T %Y} GMT ({})", one.ldap_name,
+                                         fmt::gmtime(static_cast<std::time_t>(one.wall_ms / 1000)), one.path));
+    expiring.insert(one.path);
+  }
+  if (lines.empty()) return call.sink->done(json::object{});
+  const Error error =
+      make_error(Errc::unavailable, fmt::format("Certificates that expire within {}:{}", notice, lines), Cause::several_lines);
+  if (!call.flag("name_listeners")) return call.sink->fail(error);
+  fail_with_listeners(call, error, listeners_using(call, expiring), now + notice_ms);
+}
+
 /// Checks the chains that the TLS listeners show to clients, and the chain and the CA between nodes.
 void certificate_expiration(AdminCall& call) {
   static constexpr std::pair<std::string_view, int> kUnits[] = {
@@ -341,21 +365,15 @@ void certificate_expiration(AdminCall& call) {
   for (const auto& listener : listeners_json(call.node))
     if (const auto tls = config::tls_of_protocol(call.node.config(), listener.at("protocol").as_string()))
       files.insert(tls->cert_file);
-  std::string lines;
-  std::set<std::string> expiring;
-  for (const std::string& file : files) {
-    if (file.empty()) continue;
-    auto ending = ending_certificates(file, static_cast<int>(within) * days);
-    if (!ending) return call.sink->fail(ending.error());
-    for (const auto& line : *ending) lines += "\n" + one_line(line);
-    if (!ending->empty()) expiring.insert(file);
-  }
-  if (lines.empty()) return done(call);
-  const Error error =
-      make_error(Errc::unavailable, fmt::format("Certificates that expire within {} {}:{}", within, unit, lines), Cause::several_lines);
-  if (!call.flag("name_listeners")) return call.sink->fail(error);
+  files.erase("");
   constexpr Millis kDayMs = 86'400'000;
-  fail_with_listeners(call, error, listeners_using(call, expiring), call.node.loop().wall_ms() + within * days * kDayMs);
+  call.node.loop().background().run([call, files, notice_ms = within * days * kDayMs, notice = fmt::format("{} {}", within, unit)] {
+    std::set<net::CertificateFile> named;
+    for (const std::string& file : files) named.insert(net::CertificateFile{file});
+    return [call, files, notice_ms, notice, read = ExpiryReader().read(named, 0)] {
+      answer_about_certificates(call, files, read, notice_ms, notice);
+    };
+  });
 }
 
 void suspend_listeners(AdminCall& call) {

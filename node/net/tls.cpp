@@ -13,7 +13,6 @@
 #include <utility>
 
 #include "base/net/revocation_store.h"
-#include "base/regular_file.h"
 
 namespace warren::server {
 
@@ -136,25 +135,6 @@ TlsFacts certificate_facts(X509* cert) {
     facts.alternative_names.push_back(alternative_name_of(*sk_GENERAL_NAME_value(names, i)));
   GENERAL_NAMES_free(names);
   return facts;
-}
-
-Result<std::vector<std::string>> ending_certificates(const std::string& file, int days) {
-  BIO* in = check_regular_file(file) ? BIO_new_file(file.c_str(), "r") : nullptr;
-  std::size_t count = 0;
-  std::vector<std::string> out;
-  while (X509* cert = in == nullptr ? nullptr : PEM_read_bio_X509(in, nullptr, nullptr, nullptr)) {
-    ++count;
-    const ASN1_TIME* end = X509_get0_notAfter(cert);
-    int left = 0, seconds = 0;
-    if (ASN1_TIME_diff(&left, &seconds, nullptr, end) != 1 || left < days || seconds < 0)
-      out.push_back(name_text(X509_get_subject_name(cert), XN_FLAG_RFC2253) + " ends " +
-                    time_text(end) + " (" + file + ")");
-    X509_free(cert);
-  }
-  BIO_free(in);
-  ERR_clear_error();
-  if (count == 0) return make_error(Errc::io, "no certificate can be read from " + file);
-  return out;
 }
 
 std::vector<std::string> known_tls_versions() {

@@ -42,10 +42,6 @@ TlsFacts connection_facts(const TlsFilter& tls);
 /// The same facts of a certificate alone.
 TlsFacts certificate_facts(x509_st* certificate);
 
-/// The certificates of a PEM file that have ended or will within `days`, a line each.
-/// Errors: io when the file has no readable certificate.
-Result<std::vector<std::string>> ending_certificates(const std::string& file, int days);
-
 /// The protocol versions that the library can speak, the newest first, as ssl_options.versions names them.
 std::vector<std::string> known_tls_versions();
 /// OpenSSL's names of the suites that are on by default, or of all; the preferred first.

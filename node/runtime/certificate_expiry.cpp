@@ -13,6 +13,7 @@
 
 #include "base/regular_file.h"
 #include "cluster/transport/sockets/tls_files.h"
+#include "node/net/tls.h"
 
 namespace warren::server {
 
@@ -48,8 +49,11 @@ std::vector<ExpiryReader::Certificate> ExpiryReader::parse(const std::string& pe
     if (ASN1_TIME_to_tm(X509_get0_notBefore(one), &start) != 1) continue;
     if (ASN1_TIME_to_tm(X509_get0_notAfter(one), &end) != 1) continue;
     Certificate next{distinguished_name(X509_get_subject_name(one)),
-                     distinguished_name(X509_get_issuer_name(one)), X509_check_ca(one) != 0,
-                     Millis{timegm(&start)} * 1000, Millis{timegm(&end)} * 1000};
+                     distinguished_name(X509_get_issuer_name(one)),
+                     X509_check_ca(one) != 0,
+                     Millis{timegm(&start)} * 1000,
+                     Millis{timegm(&end)} * 1000,
+                     certificate_facts(one).subject};
     const auto same = std::ranges::find_if(all, [&](const Certificate& other) {
       return next.is_authority && other.is_authority && other.subject == next.subject;
     });
@@ -98,8 +102,8 @@ std::set<CertificateExpiry> ExpiryReader::read(std::set<net::CertificateFile> fi
       for (const Certificate& one : certificates) {
         const bool is_public = one.is_authority && certificates.size() > kOwnCertificatesMax;
         if (is_public && !issuers.contains(one.subject)) continue;
-        all.insert(
-            {file.path, one.subject, one.end_ms, start_of_warning(one.start_ms, one.end_ms)});
+        all.insert({file.path, one.subject, one.end_ms, start_of_warning(one.start_ms, one.end_ms),
+                    one.ldap_name});
         if (issuers.insert(one.issuer).second) has_new_issuer = true;
       }
   return all;

@@ -18,6 +18,7 @@ struct CertificateExpiry {
   /// The warning begins 30 days before the expiry, but not before the last quarter of the validity.
   /// Automatic renewals usually happen when a third is left.
   Millis warn_from_ms{0};
+  std::string ldap_name{};  ///< the subject in the form of RFC 2253
   // NOLINTNEXTLINE(modernize-use-nullptr): the generated comparison uses a literal 0.
   auto operator<=>(const CertificateExpiry&) const = default;
 };
@@ -37,6 +38,7 @@ class ExpiryReader {
     std::string subject, issuer;
     bool is_authority{false};
     Millis start_ms{0}, end_ms{0};
+    std::string ldap_name;
   };
 
   static std::vector<Certificate> parse(const std::string& pem);

@@ -69,6 +69,15 @@ def test_failed_checks_give_their_findings_in_json(env):
         end = subprocess.check_output(["openssl", "x509", "-noout", "-enddate", "-dateopt", "iso_8601",
                                        "-in", listener[key]], text=True)
         eq([f"notAfter={time}Z\n" for time in listener[key + "_expires_on"]], [end])
+    certificate = node.folder / "server.pem"
+    subject, end = (line.partition("=")[2] for line in subprocess.check_output(
+        ["openssl", "x509", "-noout", "-subject", "-nameopt", "RFC2253", "-enddate", "-in", certificate],
+        text=True).splitlines())
+    eq(node.ctl("check_certificate_expiration", check=False).err.splitlines()[-1],
+       f"{subject} ends {end} ({certificate})")
+    certificate.unlink()
+    done = node.ctl("check_certificate_expiration", "--within", "0", check=False)
+    eq((done.rc != 0, "no certificate can be read" in done.err), (True, True))
     node.ctl("set_disk_free_limit", "100000000GB")
     until(lambda: node.ctl("node_health_check", check=False).rc == 70, "the alarm")
     message = failure_of("node_health_check", 70)["message"]

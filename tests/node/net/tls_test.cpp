@@ -3,17 +3,9 @@
 #include "node/net/tls.h"
 
 #include <gtest/gtest.h>
-#include <openssl/ec.h>
-#include <openssl/evp.h>
-#include <openssl/pem.h>
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
-#include <unistd.h>
-
-#include <cstdio>
-#include <cstdlib>
-#include <filesystem>
 #include <memory>
 
 namespace warren::server {
@@ -76,36 +68,6 @@ TEST(CertLoginTest, CON35_UnverifiedOnesNameNobody) {
 TEST(CertLoginTest, CON35_ANulInANameMakesNoOtherName) {
   const TlsFacts facts = facts_of(std::string_view("admin\0.example", 14), nullptr);
   EXPECT_EQ(login_of(facts, {From::common_name, "", 0}), "");
-}
-
-/// A PEM file with one signed certificate that ends in `days`.
-std::string pem_file(int days) {
-  const std::unique_ptr<X509, decltype(&X509_free)> cert(X509_new(), X509_free);
-  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(EVP_EC_gen("P-256"), EVP_PKEY_free);
-  X509_NAME_add_entry_by_txt(X509_get_subject_name(cert.get()), "CN", MBSTRING_UTF8,
-                             reinterpret_cast<const unsigned char*>("server"), -1, -1, 0);
-  X509_gmtime_adj(X509_getm_notBefore(cert.get()), 0);
-  X509_time_adj_ex(X509_getm_notAfter(cert.get()), days, 60, nullptr);
-  X509_set_pubkey(cert.get(), key.get());
-  EXPECT_GT(X509_sign(cert.get(), key.get(), EVP_sha256()), 0);
-  std::string path = (std::filesystem::temp_directory_path() / "warren-tls-XXXXXX").string();
-  FILE* out = ::fdopen(::mkstemp(path.data()), "w");
-  PEM_write_X509(out, cert.get());
-  std::fclose(out);
-  return path;
-}
-
-TEST(CertificateEndTest, OBS06_NamesThoseThatEndWithinTheTime) {
-  const std::string file = pem_file(10);
-  EXPECT_TRUE(ending_certificates(file, 10).value().empty());
-  const auto ending = ending_certificates(file, 11);
-  ASSERT_EQ(ending.value().size(), 1u);
-  EXPECT_TRUE(ending.value()[0].starts_with("CN=server ends "));
-  std::filesystem::remove(file);
-  EXPECT_FALSE(ending_certificates(file, 11)) << "an unreadable file is no good news";
-  const std::string over = pem_file(-1);
-  EXPECT_EQ(ending_certificates(over, 0).value().size(), 1u);
-  std::filesystem::remove(over);
 }
 
 }  // namespace
