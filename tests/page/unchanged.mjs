@@ -176,6 +176,35 @@ print(urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request)
     await agree("Move all messages from source", undefined, "Moved 0 messages from source to target.");
   });
 
+  await test("a move from several queues counts each, and goes on after one that has gone", async () => {
+    const sources = { "part-a": 2, "part-b": 1, "part-c": 3 };
+    await declare("whole");
+    for (const [name, messages] of Object.entries(sources)) {
+      await declare(name);
+      for (let at = 0; at < messages; at++) await publish(name, `${name}${at}`);
+    }
+    await open("queues", "Queues");
+    await page.getByRole("searchbox", { name: /name/i }).fill("part-");
+    for (const name of Object.keys(sources))
+      await page.getByRole("checkbox", { name: `Choose ${name}`, exact: true }).check();
+    await button("Move messages…").click();
+    await moveAll("part-c");
+    await page.getByText("cannot be moved to itself").waitFor();
+    await moveAll("whole");
+    await ask("DELETE", "/queues/exact/part-b");
+    await button("Move all messages from 3 queues to whole").click();
+    await button("Close").waitFor();
+    const said = await page.getByRole("dialog").innerText();
+    assert.match(said, /Moved 2 messages from part-a to whole.*Moved 3 messages from part-c.*part-b: /s);
+    await button("Close").click();
+    assert.deepEqual(
+      (await messages("whole")).map((one) => one.payload),
+      ["part-a0", "part-a1", "part-c0", "part-c1", "part-c2"],
+    );
+    await open("queues/exact/source", "Queue source");
+    await button("Move…").click();
+  });
+
   await test("a move shows its progress, stops with the exact count, and leaves later messages", async () => {
     const total = 20_000;
     await declare("bulk");
@@ -205,6 +234,30 @@ channel.basic_publish("", "source", "x")`);
     await agree("Move all messages from source", undefined, `Moved ${(total - moved).toLocaleString("en")}`);
     assert.deepEqual([await length("source"), await length("bulk")], [1, total]);
     assert.deepEqual(faults, []);
+  });
+
+  await test("a limit and the priority of a policy keep all their digits", async () => {
+    const stored = async (path) => await page.evaluate((at) => fetch(at).then((one) => one.text()), path);
+    await open("limits", "Limits");
+    const form = await unfold("Limit a virtual host");
+    await form.getByLabel("Virtual host").selectOption("exact");
+    await form.getByLabel("Limit").selectOption("max-queues");
+    await form.getByLabel("At most").fill(BIG);
+    await form.getByRole("button", { name: "Set limit" }).click();
+    await form.getByText("Set.").waitFor();
+    assert.match(await stored("api/vhost-limits/exact"), new RegExp(`"max-queues":${BIG}`));
+
+    await ask(
+      "PUT",
+      "/policies/exact/first",
+      `{"pattern":"^$","priority":${BIG},"definition":{"max-length":1}}`,
+    );
+    await open("policies", "Policies");
+    await page.getByRole("row", { name: BIG }).getByRole("button", { name: "Change" }).click();
+    await page.getByLabel("Definition").fill("max-length=2");
+    await page.getByRole("button", { name: /^Save/ }).click();
+    await agree("Save policy first");
+    assert.match(await stored("api/policies/exact/first"), new RegExp(`"max-length":2.*"priority":${BIG}`));
   });
 
   await leave();

@@ -1,6 +1,6 @@
 /** Federation upstreams and links as the API has them, and as the page shows and sets them (pure). */
 
-import { type Json, writeJson } from "./json";
+import { type Json, typedNumber, writeJson } from "./json";
 
 export interface FederationLink {
   id: string;
@@ -55,7 +55,7 @@ export function upstreamValue(answers: Record<string, string>): { [key: string]:
   const value: { [key: string]: Json } = { uri: uris.length > 1 ? uris : (uris[0] ?? "") };
   for (const name of [...NUMBERS, ...TEXTS]) {
     const text = answers[name];
-    if (text) value[name] = NUMBERS.includes(name) ? Number(text) : text;
+    if (text) value[name] = NUMBERS.includes(name) ? typedNumber(text) : text;
   }
   if (answers["trust-user-id"] === "true") value["trust-user-id"] = true;
   return value;

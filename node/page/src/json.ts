@@ -12,12 +12,16 @@ class ExactNumber extends LosslessNumber {
 export type Json = string | number | ExactNumber | boolean | null | Json[] | { [key: string]: Json };
 
 /** The fields of the API's answers that hold what users or clients have written. */
-const USERS_DATA = /(^|_)(arguments|headers|properties|definition|value|before|after)$/;
+const USERS_DATA = /(^|_)(arguments|headers|properties|definition|value|before|after|priority)$/;
 
 function parseNumber(text: string): number | ExactNumber {
   const number = Number(text);
   return String(number) === text ? number : new ExactNumber(text);
 }
+
+/** The value of a number field. An integer keeps all its digits. */
+export const typedNumber = (text = "") =>
+  /^-?\d+$/.test(text) ? parseNumber(String(BigInt(text))) : Number(text);
 
 export const readJson = (text: string) =>
   parse(text, null, { parseNumber, onDuplicateKey: ({ newValue }) => newValue }) as Json;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { editsOf, readArguments, writeArguments } from "../src/arguments";
-import { laidOut, readAnswer, writeJson } from "../src/json";
+import { laidOut, readAnswer, typedNumber, writeJson } from "../src/json";
 
 test("an answer keeps the numbers of users exact, and its figures are plain", () => {
   const data = '{"id":9007199254740993,"rate":1.0,"list":[1e+30,2],"__proto__":-0.0}';
@@ -14,6 +14,11 @@ test("typed values come back as they were typed", () => {
   const lines = 'a=1234567890123456789\nb=1.0\nc=1e+30\nd=[9007199254740993]\ne="1.0"\nf=" x\\n"\ng=12e4';
   assert.equal(writeArguments(readArguments(lines)), lines);
   assert.deepEqual(readArguments("long=123456789012345678901234"), { long: "123456789012345678901234" });
+});
+
+test("a number field keeps all digits of an integer, and takes every form that a browser allows", () => {
+  const typed = ["9007199254740993", "-007", "1e3", "2.0", ""];
+  assert.equal(writeJson(typed.map(typedNumber)), "[9007199254740993,-7,1000,2,0]");
 });
 
 test("an edit of the last digit or of the type is noticed", () => {

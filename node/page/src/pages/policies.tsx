@@ -6,6 +6,7 @@ import { path } from "../api";
 import { readArguments, writeArguments } from "../arguments";
 import { count, table, visible } from "../format";
 import { ownRights } from "../granted";
+import { typedNumber } from "../json";
 import { useLive } from "../live";
 import type { Page, Policy, Queue } from "../model";
 import { Field, Form, Link, Trouble } from "../parts/basics";
@@ -81,7 +82,7 @@ function List(props: {
         {
           id: "priority",
           title: "Priority",
-          cell: (one) => one.priority,
+          cell: (one) => String(one.priority),
           by: (one) => one.priority,
           number: true,
         },
@@ -140,7 +141,7 @@ function stepOf(typed: Partial<Typed>): Step {
     body: {
       pattern: typed.pattern ?? "",
       "apply-to": typed.apply ?? "all",
-      priority: Number(typed.priority ?? 0),
+      priority: typedNumber(typed.priority),
       definition: readArguments(typed.definition ?? ""),
     },
   };

@@ -5,6 +5,7 @@ import { confirm, submit } from "../action";
 import { path } from "../api";
 import { withLosses } from "../counts";
 import { bytes, count, NONE, rate, readyCount, visible } from "../format";
+import { typedNumber } from "../json";
 import { useLive } from "../live";
 import { type Permission, rateOf, type Vhost } from "../model";
 import {
@@ -247,7 +248,9 @@ export function Limits() {
     const { [kind]: of = "", limit = "", value } = answers;
     const isSet = await submit({
       what: `Change the limit of ${visible(of)}`,
-      steps: [{ method: "PUT", path: `/${kind}-limits${path(of, limit)}`, body: { value: Number(value) } }],
+      steps: [
+        { method: "PUT", path: `/${kind}-limits${path(of, limit)}`, body: { value: typedNumber(value) } },
+      ],
       changed: again,
     });
     return isSet ? "Set." : undefined;
