@@ -20,9 +20,11 @@ namespace {
 std::string cookie(const CallRef& call, std::string_view value, std::int64_t lasts_s) {
   const Sessions sessions(call->node.cookie().secret);
   const auto& prefix = call->node.settings().http.path_prefix;
+  // A proxy may have ended the browser's TLS.
+  const bool is_secure = call->request.tls || call->request.origin.starts_with("https://");
   return sessions.cookie_name() + "=" + std::string(value) +
          "; Path=" + (prefix.empty() ? "/" : prefix) + "; Max-Age=" + std::to_string(lasts_s) +
-         "; HttpOnly; SameSite=Strict" + (call->request.tls ? "; Secure" : "");
+         "; HttpOnly; SameSite=Strict" + (is_secure ? "; Secure" : "");
 }
 
 /// Reads the user name and password from a form or a JSON object. Returns false after answering
