@@ -20,7 +20,15 @@ export type { Json };
 /** A node that is frozen keeps connections open and says nothing. */
 const LONGEST_MS = 8000;
 
-const NO_ANSWER = "The node does not answer.";
+/** A node may die after it has acted, so a change without an answer has an unknown outcome. */
+export function noAnswer(method = "GET", path = ""): ApiError {
+  const isChange = method !== "GET" && !/[?&]dry_run=/.test(path);
+  const doubt = isChange ? " It is unknown whether it has carried out the request." : "";
+  return new ApiError(0, `The node does not answer.${doubt}`);
+}
+
+/** A proxy answers with these in place of a node that it cannot reach. */
+const PROXY_FAILURES = [502, 503, 504];
 
 /** Without this header, the node's refusal of a login makes the browser open its own login window. */
 export const OWN_FORM = { "x-requested-with": "XMLHttpRequest" };
@@ -74,10 +82,11 @@ async function fetchWith(
     });
   } catch (error) {
     if (signal?.aborted) throw error;
-    throw new ApiError(0, NO_ANSWER);
+    throw noAnswer(method, path);
   }
   if (answer.ok) return answer;
-  const said = refusalOf(await answer.text());
+  const said = refusalOf(await answer.text().catch(() => ""));
+  if (!said && PROXY_FAILURES.includes(answer.status)) throw noAnswer(method, path);
   throw new ApiError(answer.status, said?.reason ?? `${answer.status} ${answer.statusText}`, said?.error);
 }
 
@@ -93,10 +102,13 @@ export async function requestText<T>(
   signal?.addEventListener("abort", giveUp);
   const timer = method === "GET" ? setTimeout(giveUp, LONGEST_MS) : undefined;
   try {
-    const said = await (await fetchApi(method, path, text, stop.signal)).text();
+    const answer = await fetchApi(method, path, text, stop.signal);
+    const said = await answer.text().catch((error) => {
+      throw signal?.aborted ? error : noAnswer(method, path);
+    });
     return (said === "" ? undefined : readAnswer(said)) as T;
   } catch (error) {
-    if (stop.signal.aborted && !signal?.aborted) throw new ApiError(0, NO_ANSWER);
+    if (stop.signal.aborted && !signal?.aborted) throw noAnswer();
     throw error;
   } finally {
     clearTimeout(timer);

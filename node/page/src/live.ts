@@ -5,7 +5,7 @@
 
 import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
-import { ApiError, fetchApi, get, isLoginRefusal } from "./api";
+import { ApiError, fetchApi, get, isLoginRefusal, noAnswer } from "./api";
 import { takeEvents, viewOf } from "./events";
 import { readAnswer } from "./json";
 import { pendingActions, session } from "./session";
@@ -71,7 +71,10 @@ async function read<T>(view: string, stop: AbortSignal, came: Came<T>): Promise<
   const own = new AbortController();
   const end = () => own.abort();
   const hidden = () => document.hidden && end();
-  let watch = setTimeout(end, SILENCE_MS);
+  let watch = setTimeout(() => {
+    refusedUntil = Date.now() + REFUSED_MS; // A proxy that buffers answers never lets a stream begin.
+    end();
+  }, SILENCE_MS);
   stop.addEventListener("abort", end);
   document.addEventListener("visibilitychange", hidden);
   try {
@@ -97,7 +100,7 @@ async function read<T>(view: string, stop: AbortSignal, came: Came<T>): Promise<
     }
   } catch (error) {
     if (stop.aborted || document.hidden) return;
-    throw error instanceof ApiError ? error : new ApiError(0, "The node does not answer.");
+    throw error instanceof ApiError ? error : noAnswer();
   } finally {
     clearTimeout(watch);
     stop.removeEventListener("abort", end);

@@ -1,6 +1,6 @@
 /** Logging in and out: the node gives the browser a cookie. */
 
-import { ApiError, OWN_FORM } from "./api";
+import { ApiError, noAnswer, OWN_FORM } from "./api";
 import { forgetViews } from "./router";
 import { type Session, session } from "./session";
 import { shell } from "./shell";
@@ -22,7 +22,7 @@ function basic(user: string, password: string): string {
 async function ask(path: string, options: RequestInit): Promise<{ status: number; body: WhoAmI }> {
   const headers = { ...OWN_FORM, ...options.headers };
   const answer = await fetch(`api${path}`, { cache: "no-store", ...options, headers }).catch(() => undefined);
-  if (!answer) throw new ApiError(0, "The node does not answer.");
+  if (!answer) throw noAnswer();
   return { status: answer.status, body: ((await answer.json().catch(() => ({}))) ?? {}) as WhoAmI };
 }
 
