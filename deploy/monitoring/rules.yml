@@ -1,8 +1,8 @@
+# Written by deploy/reference/generate from node/control/verdict/conditions.cpp and conditions.yaml.
 groups:
   - name: warren
     rules:
       - alert: NodeDown
-        # The job is "metrics" in prometheus.yml. The ServiceMonitor names it after the Kubernetes service.
         expr: up{job=~"metrics|warren"} == 0
         for: 1m
         labels: {severity: critical}
@@ -20,59 +20,16 @@ groups:
         expr: rabbitmq_alarms_free_disk_space_watermark == 1
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has too little free disc; publishers wait"}
-      - alert: DescriptorAlarm
-        expr: rabbitmq_alarms_file_descriptor_limit == 1
+      - alert: QueuesWithoutMajority
+        expr: max by (state) (warren_queues_by_state{state=~"minority|down"}) > 0
+        for: 1m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} refuses clients for lack of file descriptors"}
-      - alert: FewDescriptorsLeft
-        expr: rabbitmq_process_open_fds / rabbitmq_process_max_tcp_sockets > 0.8
-        for: 5m
-        labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors"}
-      - alert: FewInodesLeft
-        expr: warren_node_warnings{kind="inodes_low"} > 0
-        labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has few inodes left"}
-      - alert: StoreKept
-        expr: warren_node_warnings{kind="store_kept"} > 0
-        labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} keeps a former store"}
-      - alert: CertificateExpiring
-        expr: warren_node_warnings{kind="certificate_expiring"} > 0
-        labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has a certificate that expires within 30 days"}
-      - alert: CertificateExpired
-        expr: warren_node_warnings{kind="certificate_expired"} > 0
-        labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} has an expired certificate"}
-      - alert: RevocationListMissing
-        expr: warren_node_warnings{kind="revocation_list_missing"} > 0
-        labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} lacks a current revocation list"}
-      - alert: RevocationListExpiring
-        expr: warren_node_warnings{kind="revocation_list_expiring"} > 0
-        labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has a revocation list that expires soon"}
-      - alert: RevocationListUnused
-        expr: warren_node_warnings{kind="revocation_list_unused"} > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} cannot use a revocation list"}
-      - alert: SettingsDiffer
-        expr: warren_node_warnings{kind="setting_differs"} > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} differs from another node in a setting"}
+        annotations: {summary: "{{ $value }} queues serve nobody: state {{ $labels.state }}"}
       - alert: QueueHeld
         expr: max without (instance) (warren_held_publishers) >= 0
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "queue {{ $labels.queue }} in {{ $labels.vhost }} is held ({{ $labels.cause }}); waiting users: {{ $labels.users }}"}
-      - alert: QueueWithoutConsumer
-        expr: rabbitmq_detailed_queue_messages_ready > 1000 and on (instance, vhost, queue) rabbitmq_detailed_queue_consumers == 0 unless on (instance, vhost, queue) warren_queue_parked
-        for: 10m
-        labels: {severity: warning}
-        annotations: {summary: "queue {{ $labels.queue }} in {{ $labels.vhost }} has messages and no consumer"}
       - alert: QueueOutOfService
         expr: warren_out_of_service_queues > 0
         labels: {severity: critical}
@@ -82,56 +39,54 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} queues on {{ $labels.instance }} cannot read their messages: rabbitmqctl verdict names them"}
-      - alert: CopyOutOfService
-        expr: warren_out_of_service_copies > 0
-        labels: {severity: warning}
-        annotations: {summary: "an internal fault has stopped {{ $value }} copies of queues on {{ $labels.instance }}"}
-      - alert: QueueStuck
-        expr: sum by (cause) (warren_stuck_queues) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations: {summary: "{{ $value }} queues are stuck ({{ $labels.cause }}): rabbitmqctl list_queues name stuck_reason says why"}
-      - alert: MessagesGivenUp
-        expr: sum by (instance) (increase(rabbitmq_global_messages_dead_lettered_delivery_limit_total{dead_letter_strategy="disabled"}[1h])) > 0
-        labels: {severity: warning}
-        annotations: {summary: "a delivery limit has dropped messages on {{ $labels.instance }}: rabbitmqctl list_events --kind messages_given_up names the queues"}
-      - alert: OldMessages
-        expr: max by (instance) (warren_oldest_message_age_seconds) > 3600
-        labels: {severity: warning}
-        annotations: {summary: "a message has waited on {{ $labels.instance }} for {{ $value | humanizeDuration }}"}
-      - alert: UnroutableMessages
-        expr: sum(rate(rabbitmq_global_messages_unroutable_dropped_total[5m])) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations: {summary: "clients publish messages that no queue gets"}
-      - alert: EventLoopHeldUp
-        expr: sum by (instance) (increase(warren_loop_holds_total{reason="busy"}[10m])) > 0
-        labels: {severity: warning}
-        annotations: {summary: "its own work has held {{ $labels.instance }} for over 100 ms: the log names the cause"}
-      - alert: HostStalls
-        expr: sum by (instance) (increase(warren_loop_holds_total{reason="stalled"}[10m])) > 3
-        labels: {severity: warning}
-        annotations: {summary: "the host of {{ $labels.instance }} keeps stopping the node for over 100 ms"}
-      - alert: QueuesWithoutMajority
-        expr: max by (state) (warren_queues_by_state{state=~"minority|down"}) > 0
-        for: 1m
-        labels: {severity: critical}
-        annotations: {summary: "{{ $value }} queues serve nobody: state {{ $labels.state }}"}
-      - alert: ShovelTerminated
-        expr: sum(warren_shovels_by_state{state=~"terminated|starting"}) > 0
-        for: 2m
-        labels: {severity: warning}
-        annotations: {summary: "{{ $value }} shovels do not run: rabbitmqctl shovel_status says which and why"}
-      - alert: FederationLinkDown
-        expr: sum(rabbitmq_federation_links{status=~"error|starting"}) > 0
-        for: 2m
-        labels: {severity: warning}
-        annotations: {summary: "{{ $value }} federation links do not run: rabbitmqctl federation_status says which and why"}
       - alert: NodeDoesNotCount
         expr: max by (member, reason) (warren_member_uncounted) > 0
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.member }} runs, but does not count for fault tolerance: {{ $labels.reason }}"}
+      - alert: CertificateExpired
+        expr: warren_node_warnings{kind="certificate_expired"} > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has an expired certificate"}
+      - alert: RevocationListMissing
+        expr: warren_node_warnings{kind="revocation_list_missing"} > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} lacks a current revocation list"}
+      - alert: FewInodesLeft
+        expr: warren_node_warnings{kind="inodes_low"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has few inodes left"}
+      - alert: FewDescriptorsLeft
+        expr: rabbitmq_process_open_fds / rabbitmq_process_max_tcp_sockets > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors"}
+      - alert: DescriptorAlarm
+        expr: rabbitmq_alarms_file_descriptor_limit == 1
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} refuses clients for lack of file descriptors"}
+      - alert: CertificateExpiring
+        expr: warren_node_warnings{kind="certificate_expiring"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has a certificate that expires within 30 days"}
+      - alert: RevocationListUnused
+        expr: warren_node_warnings{kind="revocation_list_unused"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot use a revocation list"}
+      - alert: RevocationListExpiring
+        expr: warren_node_warnings{kind="revocation_list_expiring"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has a revocation list that expires soon"}
+      - alert: SettingsDiffer
+        expr: warren_node_warnings{kind="setting_differs"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} differs from another node in a setting"}
+      - alert: StoreKept
+        expr: warren_node_warnings{kind="store_kept"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} keeps a former store"}
       - alert: NoRoomForCopies
         expr: max(warren_balancing_no_room) > 0
         for: 2m
@@ -142,36 +97,39 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.member }} is delayed by {{ $value | humanizeDuration }}: {{ $labels.symptom }}{{ if $labels.peer }} to {{ $labels.peer }}{{ end }}"}
+      - alert: MessagesGivenUp
+        expr: sum by (instance) (increase(rabbitmq_global_messages_dead_lettered_delivery_limit_total{dead_letter_strategy="disabled"}[1h])) > 0
+        labels: {severity: warning}
+        annotations: {summary: "a delivery limit has dropped messages on {{ $labels.instance }}: rabbitmqctl list_events --kind messages_given_up names the queues"}
+      - alert: CopyOutOfService
+        expr: warren_out_of_service_copies > 0
+        labels: {severity: warning}
+        annotations: {summary: "an internal fault has stopped {{ $value }} copies of queues on {{ $labels.instance }}"}
+      - alert: QueueStuck
+        expr: sum by (cause) (warren_stuck_queues{cause="hung_consumer"} or min_over_time(warren_stuck_queues[9m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} queues are stuck ({{ $labels.cause }}): rabbitmqctl list_queues name stuck_reason says why"}
+      - alert: ShovelTerminated
+        expr: sum(warren_shovels_by_state{state=~"terminated|starting"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} shovels do not run: rabbitmqctl shovel_status says which and why"}
+      - alert: FederationLinkDown
+        expr: sum(rabbitmq_federation_links{status=~"error|starting"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} federation links do not run: rabbitmqctl federation_status says which and why"}
+      - alert: QueueWithoutConsumer
+        expr: rabbitmq_detailed_queue_messages_ready > 1000 and on (instance, vhost, queue) rabbitmq_detailed_queue_consumers == 0 unless on (instance, vhost, queue) warren_queue_parked
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "queue {{ $labels.queue }} in {{ $labels.vhost }} has messages and no consumer"}
       - alert: QueuesOnOneDisc
         expr: sum(warren_queues_on_one_disc) > 0
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} queues with several copies confirm messages on one disc: start the missing nodes"}
-      - alert: CopiesFallBehind
-        expr: max by (peer) (warren_replica_lag_entries) > 100000
-        for: 10m
-        labels: {severity: warning}
-        annotations: {summary: "copies on {{ $labels.peer }} lack {{ $value }} entries: its disc or its cable is slow"}
-      - alert: CopyStands
-        expr: max by (peer) (warren_replica_lag_seconds) > 60
-        for: 5m
-        labels: {severity: warning}
-        annotations: {summary: "a copy on {{ $labels.peer }} has lacked the same entries for a minute: look at that node"}
-      - alert: ClocksApart
-        expr: max by (peer) (abs(warren_clock_offset_seconds)) > 5
-        for: 10m
-        labels: {severity: warning}
-        annotations: {summary: "the clock of {{ $labels.peer }} differs by {{ $value }} s: look at its time service"}
-      - alert: SlowDisc
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(warren_fsync_seconds_bucket[5m]))) > 0.25
-        for: 10m
-        labels: {severity: warning}
-        annotations: {summary: "the disc of {{ $labels.instance }} holds up confirms"}
-      - alert: BackupTooOld
-        # 26 hours suit a nightly backup. The metric does not exist before the first backup.
-        expr: time() - max by (rabbitmq_cluster) (warren_last_backup_timestamp_seconds) > 93600
-        labels: {severity: warning}
-        annotations: {summary: "the last backup of {{ $labels.rabbitmq_cluster }} is {{ $value | humanizeDuration }} old"}
       - alert: StandbyBehind
         expr: max by (rabbitmq_cluster) (warren_standby_lag_seconds) > 60
         for: 5m
@@ -187,7 +145,47 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.rabbitmq_cluster }} is neither a primary nor a standby: role {{ $labels.role }}"}
-  # deploy/reference/generate writes the rest of this file from the table of conditions.
+      - alert: BackupTooOld
+        expr: time() - max by (rabbitmq_cluster) (warren_last_backup_timestamp_seconds) > 93600
+        labels: {severity: warning}
+        annotations: {summary: "the last backup of {{ $labels.rabbitmq_cluster }} is {{ $value | humanizeDuration }} old"}
+      - alert: UnroutableMessages
+        expr: sum(rate(rabbitmq_global_messages_unroutable_dropped_total[5m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "clients publish messages that no queue gets"}
+      - alert: CopiesFallBehind
+        expr: max by (peer) (warren_replica_lag_entries) > 100000
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "copies on {{ $labels.peer }} lack {{ $value }} entries: its disc or its cable is slow"}
+      - alert: CopyStands
+        expr: max by (peer) (warren_replica_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "a copy on {{ $labels.peer }} has lacked the same entries for a minute: look at that node"}
+      - alert: SlowDisc
+        expr: histogram_quantile(0.99, sum by (instance, le) (rate(warren_fsync_seconds_bucket[5m]))) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "the disc of {{ $labels.instance }} holds up confirms"}
+      - alert: ClocksApart
+        expr: max by (peer) (abs(warren_clock_offset_seconds)) > 5
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "the clock of {{ $labels.peer }} differs by {{ $value }} s: look at its time service"}
+      - alert: EventLoopHeldUp
+        expr: sum by (instance) (increase(warren_loop_holds_total{reason="busy"}[10m])) > 0
+        labels: {severity: warning}
+        annotations: {summary: "its own work has held {{ $labels.instance }} for over 100 ms: the log names the cause"}
+      - alert: HostStalls
+        expr: sum by (instance) (increase(warren_loop_holds_total{reason="stalled"}[10m])) > 3
+        labels: {severity: warning}
+        annotations: {summary: "the host of {{ $labels.instance }} keeps stopping the node for over 100 ms"}
+      - alert: OldMessages
+        expr: max by (instance) (warren_oldest_message_age_seconds) > 3600
+        labels: {severity: warning}
+        annotations: {summary: "a message has waited on {{ $labels.instance }} for {{ $value | humanizeDuration }}"}
   - name: warren_conditions
     rules:
       - alert: NoMajority
