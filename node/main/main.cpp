@@ -105,11 +105,8 @@ int server_main(const std::vector<std::string>& args) {
   warren::server::Node running(std::move(*config), warren::server::handle_admin_call, confirm_role);
   warren::http::Management management(running);
   running.on_plugins([&management](const auto& plugins) { return management.apply(plugins); });
-<<<<<<< HEAD
   running.estimate_queue = warren::server::estimate_queue;
-=======
   running.warnings = std::make_unique<warren::server::WarningWatch>(running, warren::server::warnings_of_node);
->>>>>>> 5ef6bda3c (verdict: give every condition a pure check, and explain waits by rows)
   running.standby = std::make_shared<warren::server::StandbyService>(running);
   running.migration = std::make_shared<warren::server::MigrationService>(running);
   const int exit_code = running.run();
