@@ -5,6 +5,7 @@
 #include "base/error_cause.h"
 #include "base/lenient_values.h"
 #include "base/plumbing/json_reader.h"
+#include "cluster/transport/calls/call_args.h"
 #include "node/access/passwords.h"
 #include "node/broker/attribution.h"
 #include "node/broker/deletion/unseen_copies.h"
@@ -235,7 +236,14 @@ void list_user_topic_permissions(AdminCall& call) {
 
 // ---- virtual hosts ------------------------------------------------------------------------------
 
+/// Ends a listing whose `column` has stored bytes.
+void done_with_stored_bytes(AdminCall& call, std::string_view column, bool is_exact) {
+  if (is_exact || !transport::wanted_columns(call.args).contains(column)) return done(call);
+  call.sink->done(json::object{{"table_warning", "some queues are unavailable, and their bytes are missing (see the column 'counts')"}});
+}
+
 void list_vhosts(AdminCall& call) {
+  bool is_exact = true;
   for (const auto& [name, vhost] : call.broker().catalogue().vhosts()) {
     const auto& def = vhost.def;
     const std::string& node = call.node.settings().node_name;
@@ -252,9 +260,10 @@ void list_vhosts(AdminCall& call) {
                     {"cluster_state", json::object{{node, "running"}}},
                     {"metadata", std::move(facts)}};
     put_figure(row, "stored_bytes", broker::stored_bytes_of(call.broker(), name));
+    is_exact = is_exact && !row.contains("counts");
     call.sink->row(row);
   }
-  done(call);
+  done_with_stored_bytes(call, "stored_bytes", is_exact);
 }
 
 void change_vhost(AdminCall& call, const std::string& name,
@@ -388,13 +397,15 @@ void list_vhost_limits(AdminCall& call) {
 }
 
 void list_quotas(AdminCall& call) {
+  bool is_exact = true;
   for (const broker::LimitUsage& one : broker::limit_usage(call.broker())) {
     json::object row{{"scope", one.scope_name()}, {"name", one.name}, {"limit", one.limit}, {"value", one.value}};
     put_figure(row, "used", one.used);
     row["waiting_publishers"] = one.waiting;
+    is_exact = is_exact && one.used.is_exact();
     call.sink->row(row);
   }
-  done(call);
+  done_with_stored_bytes(call, "used", is_exact);
 }
 
 json::object counts_row(const std::string& protocol, const broker::LoginCounts::Count& count) {

@@ -36,9 +36,9 @@ constexpr std::string_view kAuditedArguments[] = {
     "addresses", "discard_data", "rotate", "revoke", "link_id", "client_id", "rate", "cancel",
     "message_ids", "base64", "place", "all"};
 // clang-format on
-constexpr std::string_view kAuditedResults[] = {"purged",   "messages", "moved",     "closed",
-                                                "cleared",  "sent",     "kept",      "cancelled",
-                                                "released", "too_late", "uncertain", "finished"};
+constexpr std::string_view kAuditedResults[] = {
+    "purged",    "messages", "moved",    "closed",    "cleared",  "sent",  "kept",
+    "cancelled", "released", "too_late", "uncertain", "finished", "counts"};
 
 void add_audited_value(AuditLine& line, std::string_view key, const json::value* value) {
   if (value == nullptr || value->is_null()) return;

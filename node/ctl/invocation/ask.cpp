@@ -75,8 +75,9 @@ json::object call_args(const Invocation& invocation) {
         columns.emplace_back(column.name);
     }
     // This column tells the formatter which rows to mark as estimated.
-    if (command.name == "list_queues" && invocation.globals.formatter.starts_with("json"))
-      columns.emplace_back("counted_on");
+    if (invocation.globals.formatter.starts_with("json") &&
+        std::ranges::count(columns_of(command.columns), "counts", &Column::name) != 0)
+      columns.emplace_back("counts");
     args["columns"] = std::move(columns);
   }
   return args;

@@ -155,11 +155,13 @@ class Json final : public RowFormatter {
     first_ = false;
     json::object shown = chosen(row, columns_);
     const auto is_count = [](const auto& field) {
-      return field.value().is_number() && (field.key().starts_with("message") || field.key() == "consumers");
+      const std::string_view key = field.key();
+      return field.value().is_number() &&
+             (key.starts_with("message") || key == "consumers" || key == "stored_bytes" || key == "used");
     };
     // An estimated count always comes with its mark.
-    if (row.contains("counted_on") && std::any_of(shown.begin(), shown.end(), is_count))
-      shown["counts"] = "estimated";
+    if (row.contains("counts") && std::any_of(shown.begin(), shown.end(), is_count))
+      shown["counts"] = row.at("counts");
     out_ << json_text(shown) << "\n" << std::flush;
   }
   void end() override {
