@@ -4,8 +4,11 @@ import json
 import urllib.request
 
 from harness import case, check, eq, shows, until
+from large_bodies import amqp10_wire
+from test_amqp10_failover import amqp10
 from test_clients import ONE_COPY
 from test_http import ask, by_name, get, queue_at
+from test_out_of_service import fail
 from timers import LATE_BALANCING
 from traffic import PERSISTENT
 
@@ -73,7 +76,8 @@ def test_the_last_copy_gives_the_counts_to_every_node(bed):
     both_streams = bed.ctl("n4", "list_queues", "name", "messages", "--formatter", "json").text
     check({"name": "quorum", "messages": 10, "counts": "estimated"} in json.loads(both_streams), both_streams)
     one = get(bed, "n4", "queues/%2F/quorum")
-    eq([one[key] for key in ("messages", "message_bytes", "consumers", "counts")], [10, 10, 1, "estimated"])
+    eq([one.get(key) for key in ("messages", "message_bytes", "consumers", "counts")],
+       [10, 10, None, "estimated"], "the consumer has ended with its node")
     ask(bed, "n1", "GET", "queues/%2F/empty", code=503)
     shows(get(bed, "n1", "queues/%2F/stream", code=503)["reason"], "consumers is unknown")
     eq(get(bed, "n1", "queues/%2F/stream?allow_unknown_counts=true")["messages"], rows["stream"]["messages"])
@@ -86,6 +90,68 @@ def test_the_last_copy_gives_the_counts_to_every_node(bed):
               if 'queue="quorum"' in line}
     eq([series.get(name) for name in ("rabbitmq_queue_messages", "warren_queue_counts_estimated",
                                       "rabbitmq_queue_consumers")], ["10", "1", None])
+
+
+def manage(bed, name, method, path):
+    """Makes a management request of AMQP 1.0, and returns the body of the answer."""
+    client, pair = amqp10(bed, name), {"name": "pair", "properties": {"paired": True}}
+    requests, responses = client.sender("/management", **pair), client.receiver("/management", **pair)
+    client.transfer(requests, amqp10_wire.message(value=None, properties={
+        "message_id": "1", "subject": method, "reply_to": "$me", "to": path}), True)
+    return client.receive(responses).value
+
+
+@case(4, ram=("n4",), **OURS)
+def test_clients_and_tools_get_estimates_without_a_majority(bed):
+    for queue, messages in (("full", 10), ("empty", 0)):
+        queue_at(bed, "n3", queue, messages, QUORUM)
+    bed.ctl("n1", "set_vhost_limits", '{"max-stored-bytes": 1000000}')
+    bed.await_copies("n3")
+    for name in ("n1", "n3", "n4", "n4"):
+        channel = bed.channel(name)
+        channel.basic_qos(prefetch_count=1)
+        channel.basic_consume("full", lambda *_: None)
+    clients = {name: bed.channel(name) for name in ("n1", "n4")}
+    stored = get(bed, "n1", "queues/%2F/full")["stored_bytes"]
+    for queue in ("full", "empty"):
+        await_applied(bed, queue, "n1", "n2", "n3")
+    bed.power_off("n3", "n2")
+
+    for name, channel in clients.items():
+        until(lambda: get(bed, name, "overview")["object_totals"]["consumers"] == 3, "the living consumers")
+        for passive in (True, False):
+            found = channel.queue_declare("full", passive, durable=True, arguments=QUORUM).method
+            eq((found.message_count, found.consumer_count), (10, 3))
+        eq(channel.queue_declare("empty", passive=True).method.message_count, 1, "it is not known to be 0")
+        described = [manage(bed, name, "GET", f"/queues/{queue}") for queue in ("full", "empty")]
+        eq([(one["message_count"], one["counts"]) for one in described], [(10, "estimated"), (1, "unknown")])
+        eq(sorted((one["channel_details"]["node"], one["activity_status"])
+                  for one in get(bed, name, "queues/%2F/full")["consumer_details"]),
+           [(bed[node].node, "waiting_for_leader") for node in ("n1", "n4", "n4")])
+        eq(get(bed, name, "vhosts/%2F")["stored_bytes"], stored)
+    eq([(one["used"], one["counts"]) for one in get(bed, "n1", "quotas")], [(None, "unknown")])
+    shows(bed.ctl("n1", "list_vhosts", "name", "stored_bytes", "counts").text, "/\t\tunknown",
+          "their bytes are missing")
+    for family in ("warren_vhost_stored_bytes{", "warren_quota_used{"):
+        check(family not in bed.metrics("n1"), family)
+    shows(bed.ctl("n1", "rebalance", "all", tool="rabbitmq-queues", code=69).text, "no majority")
+    ask(bed, "n1", "POST", "rebalance/queues", code=503)
+
+
+@case(**OURS)
+def test_the_deletion_of_an_unavailable_queue_does_not_report_it_as_empty(bed):
+    for queue in ("by-tool", "by-amqp", "by-amqp10"):
+        queue_at(bed, "n1", queue, 7, ONE_COPY)
+        fail(bed, "n1", queue)
+    queue_at(bed, "n3", "away", 5, ONE_COPY)
+    shows(ask(bed, "n2", "POST", "rebalance/queues", code=503).text, "3 queues were left out")
+    shows(bed.ctl("n2", "delete_queue", "by-tool").text, "with an estimated 7 ready messages")
+    bed.await_log("n2", "delete_queue .*name=by-tool messages=7 counts=estimated")
+    eq(bed.channel("n2").queue_delete("by-amqp").method.message_count, 7)
+    eq(manage(bed, "n2", "DELETE", "/queues/by-amqp10"), {"message_count": 7, "counts": "estimated"})
+    bed.ctl("n3", "stop_app")
+    shows(bed.ctl("n2", "delete_queue", "away").text, "with an unknown number of ready messages")
+    bed.await_log("n2", "delete_queue .*name=away counts=unknown")
 
 
 @case(5, **OURS, steady=False)

@@ -247,7 +247,7 @@ handlers:
     shrink_replicas:
       summary: Removes the replicas of all quorum queues from a node
       statuses: {400: The queue that the reason names could not be changed.}
-    rebalance_queues: {summary: "Spreads the leaders evenly, and answers when that is done"}
+    rebalance_queues: {summary: "Spreads the leaders evenly, and answers when that is done. The status is 503 if a leader is missing or has not moved"}
     queue_actions: {summary: "Has no effect, because replicas catch up by themselves", body: QueueAction}
 
   Balancing:

@@ -384,6 +384,30 @@ TEST_F(OutageTest, ConsumersAreAcceptedAndWaitForTheLeader) {
   EXPECT_EQ(bodies(late.receive()).size(), 1U);
 }
 
+TEST_F(OutageTest, ADeclarationDoesNotReportAnUnknownLengthAsZero) {
+  begin();
+  cut_off();
+  outlast_patience();
+  amqp::QueueDeclare declaration;
+  declaration.queue = "q";
+  declaration.durable = true;
+  for (const bool passive : {false, true}) {
+    declaration.passive = passive;
+    EXPECT_EQ(ask(client_, declaration).frame.as<amqp::QueueDeclareOk>().message_count, 1U);
+  }
+}
+
+TEST(FigureTest, ASumIsOnlyAsCertainAsItsParts) {
+  Figure sum;
+  EXPECT_EQ(sum.value(), 0U);
+  sum += Figure::estimate(0);
+  EXPECT_STREQ(sum.certainty(), "unknown");
+  EXPECT_EQ(sum.value(), std::nullopt);
+  sum += 3;
+  EXPECT_STREQ(sum.certainty(), "estimated");
+  EXPECT_EQ(sum.value(), 3U);
+}
+
 TEST_F(OutageTest, AWaitingConsumerIsCancelledIfTheLeaderRefusesIt) {
   begin();
   ask(client_on(3), consumer_of("q", true));
