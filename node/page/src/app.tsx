@@ -4,7 +4,7 @@ import { useEffect } from "preact/hooks";
 import { time, visible } from "./format";
 import { ownRights } from "./granted";
 import { opened, useKeys } from "./keys";
-import { silentSince, streaming, useLive } from "./live";
+import { silentSince, streaming } from "./live";
 import { logOut } from "./login";
 import { allowedEntries, type Entry, missingTag } from "./menu";
 import type { Overview as Totals } from "./model";
@@ -12,6 +12,7 @@ import { loadRest, rest } from "./pages";
 import { useVhosts } from "./pages/choices";
 import { Login } from "./pages/login";
 import { Overview } from "./pages/overview";
+import { useClusterFacts } from "./parts/absent";
 import { HealthBadge } from "./parts/health";
 import { chooseVhost, href, lastView, refine, route, vhost } from "./router";
 import { session } from "./session";
@@ -120,7 +121,7 @@ function Frame() {
   ownRights(); // This also notices a change of the user's tags.
   const shown = allowedEntries();
   useKeys(shown);
-  const totals = useLive<Totals>("/overview?columns=cluster_name,node,product_name,product_version", 5000);
+  const totals = useClusterFacts();
   const { parts, query } = route.value;
   const cluster = totals.data?.cluster_name ?? "Warren";
   const others = rest.value;

@@ -18,6 +18,13 @@ export function reach(from: Node, to: Node): Reach {
   return { up: !cut, ...(link ? { link } : {}) };
 }
 
+/** The nodes that this one does not reach, as text. It is undefined if the node does not answer. */
+export function unreached(from: Node, nodes: Node[]): string | undefined {
+  if (!from.running) return undefined;
+  const cut = nodes.filter((to) => to.name !== from.name && !reach(from, to).up);
+  return cut.map((to) => to.name).join(", ") || "nobody: it reaches all";
+}
+
 /** The nodes in the order of the map: those of a zone stand side by side, and those without one come last. */
 export function byZone(nodes: Node[]): Node[] {
   return [...nodes].sort(
@@ -55,16 +62,16 @@ export function troubles(nodes: Node[], hasMajority = true): Trouble[] {
   for (const node of nodes) {
     const others = nodes.filter((one) => one !== node && one.running);
     const without = others.filter((one) => !reach(one, node).up);
-    const unreached = `Nobody reaches ${node.name}: the node, its host or its cable is down.`;
+    const lost = `Nobody reaches ${node.name}: the node, its host or its cable is down.`;
     if (node.stopped_at)
       found.push({
         text: `${node.name} was stopped in order at ${time(node.stopped_at)}, and has not been started again.`,
       });
     else if (!node.running && without.length === others.length && !hasMajority)
-      found.push({ text: `${unreached} Bring it back.` });
+      found.push({ text: `${lost} Bring it back.` });
     else if (!node.running && without.length === others.length)
       found.push({
-        text: `${unreached} Look at that host first; if it is gone for good:`,
+        text: `${lost} Look at that host first; if it is gone for good:`,
         command: shell(["rabbitmqctl", "forget_cluster_node"], node.name),
       });
     else if (!node.running)

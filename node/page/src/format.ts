@@ -10,9 +10,14 @@ export function count(value: number | null | undefined): string {
   return value == null || Number.isNaN(value) ? NONE : whole.format(value);
 }
 
-/** The ready messages of a queue or a virtual host, with a tilde before an estimate. */
-export function readyCount(of: { messages_ready?: number; counts?: string }): string {
-  return `${of.counts === "estimated" ? "~" : ""}${count(of.messages_ready)}`;
+/** A figure of an answer that may have the mark `counts`. An estimate gets a tilde, and one of 0 proves nothing. */
+export function figure(
+  of: { counts?: string | undefined },
+  value: number | null | undefined,
+  show = count,
+): string {
+  if (!of.counts) return show(value);
+  return value ? `~${show(value)}` : NONE;
 }
 
 export function rate(value: number | null | undefined): string {

@@ -181,6 +181,7 @@ export interface Consumer {
   ack_required: boolean;
   prefetch_count: number;
   active?: boolean;
+  activity_status?: string;
   channel_details?: { name: string; connection_name?: string; peer_host?: string; user?: string };
   queue?: { name: string; vhost: string };
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { byZone, reach, role, troubles, zoneLosses } from "../src/cluster";
+import { byZone, reach, role, troubles, unreached, zoneLosses } from "../src/cluster";
 import { events, type Failover, told } from "../src/failovers";
 import type { Node } from "../src/model";
 
@@ -23,6 +23,13 @@ test("each node's own view counts: a cut in one direction is seen", () => {
     ["a cannot reach b: look at the network between them."],
   );
   assert.deepEqual(troubles(names.map((name) => node(name))), []);
+});
+
+test("a node reaches all only if it has a link to each of the others", () => {
+  const all = names.map((name) => node(name));
+  assert.equal(unreached(node("a"), all), "nobody: it reaches all");
+  assert.equal(unreached(node("a", { cluster_links: [], partitions: [] }), all), "b, c");
+  assert.equal(unreached(node("a", { running: false }), all), undefined);
 });
 
 test("a node that nobody reaches is named with what to type", () => {

@@ -1,12 +1,18 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { bytes, count, duration, rate, total, visible } from "../src/format";
+import { bytes, count, duration, figure, rate, total, visible } from "../src/format";
 
 test("a figure that is missing is a dash, never NaN", () => {
   for (const show of [count, rate, bytes, duration]) {
     assert.equal(show(undefined), "–");
     assert.equal(show(Number.NaN), "–");
   }
+});
+
+test("an estimate has a tilde, and is never 0", () => {
+  assert.equal(figure({}, 0), "0");
+  assert.equal(figure({ counts: "estimated" }, 2048, bytes), "~2.0 KiB");
+  for (const value of [0, null, undefined]) assert.equal(figure({ counts: "unknown" }, value), "–");
 });
 
 test("sizes, rates and times read as people say them", () => {

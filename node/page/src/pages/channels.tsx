@@ -5,6 +5,7 @@ import { count, NONE, rate, visible } from "../format";
 import { useLive } from "../live";
 import { type Channel, rateOf } from "../model";
 import { useMoving } from "../moving";
+import { AbsentNodes } from "../parts/absent";
 import { Facts, Link, Missing, Trouble } from "../parts/basics";
 import { type Column, Filter, matching, Table } from "../parts/table";
 import { vhost } from "../router";
@@ -86,6 +87,7 @@ export function Channels() {
         <Filter label="Name or user contains" />
       </p>
       <Trouble error={channels.error} at={channels.at} />
+      <AbsentNodes what="The channels" />
       <Table
         caption="Channels"
         columns={channelColumns}

@@ -5,6 +5,7 @@ import { path } from "../api";
 import { bytes, count, NONE, total, visible } from "../format";
 import { useLive } from "../live";
 import type { Connection } from "../model";
+import { AbsentNodes } from "../parts/absent";
 import { Link, State, type Tone, Trouble } from "../parts/basics";
 import { useChoice } from "../parts/choose";
 import { type Column, Filter, matching, Table } from "../parts/table";
@@ -199,6 +200,7 @@ export function Connections() {
         </select>
       </p>
       <Trouble error={live.error} at={live.at} />
+      <AbsentNodes what="The connections" />
       {choice.chosen.length > 0 && (
         <p class="buttons chosen">
           {count(choice.chosen.length)} chosen:{" "}

@@ -25,7 +25,12 @@ function Client(props: { connection: string; ask: boolean }) {
   );
 }
 
-export function Consumers(props: { consumers: Consumer[] | undefined; of: "queue" | "channel" }) {
+export function Consumers(props: {
+  consumers: Consumer[] | undefined;
+  of: "queue" | "channel";
+  /** No leader has given the list, so it lacks the consumers on nodes that do not answer. */
+  isPartial?: boolean;
+}) {
   const ask = (props.consumers?.length ?? 0) <= NAMED;
   return (
     <Table
@@ -63,7 +68,9 @@ export function Consumers(props: { consumers: Consumer[] | undefined; of: "queue
           id: "active",
           title: "Active",
           cell: (one) =>
-            one.active === false ? (
+            one.activity_status === "waiting_for_leader" ? (
+              <State tone="warn">waits for a leader</State>
+            ) : one.active === false ? (
               <State tone="idle">waits for its turn</State>
             ) : (
               <State tone="good">yes</State>
@@ -72,7 +79,11 @@ export function Consumers(props: { consumers: Consumer[] | undefined; of: "queue
       ]}
       rows={props.consumers}
       id={(one) => `${one.channel_details?.name} ${one.consumer_tag} ${one.queue?.name}`}
-      empty="Nobody takes messages here."
+      empty={
+        props.isPartial
+          ? "No consumer is known while the queue is unavailable."
+          : "Nobody takes messages here."
+      }
     />
   );
 }

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { confirm } from "../action";
 import { path } from "../api";
 import { counted } from "../counts";
-import { bytes, count, duration, NONE, time, visible } from "../format";
+import { bytes, count, duration, figure, NONE, time, visible } from "../format";
 import { granted, mayMove } from "../granted";
 import { useLive } from "../live";
 import { useMessageSearch } from "../message_search";
@@ -110,7 +110,7 @@ function List(props: { address: string; queue: Queue }) {
           value={unacked ? "unacked" : "ready"}
           onChange={(event) => refine({ state: event.currentTarget.value === "unacked" ? "unacked" : null })}
         >
-          <option value="ready">ready ({count(queue.messages_ready)})</option>
+          <option value="ready">ready ({figure(queue, queue.messages_ready)})</option>
           <option value="unacked">unacked ({count(queue.messages_unacknowledged)})</option>
         </select>
         <input

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { confirm } from "../action";
 import { path, post } from "../api";
-import { reach, troubles } from "../cluster";
+import { reach, troubles, unreached } from "../cluster";
 import { bytes, duration, time, visible } from "../format";
 import { useLive } from "../live";
 import type { Explanation, Node } from "../model";
@@ -171,6 +171,7 @@ function Maintenance(props: { node: Node; done: () => void }) {
 export function NodePage({ names: [name = ""] }: PageProps) {
   const address = `/nodes${path(name)}`;
   const node = useLive<Node>(address, 1000);
+  const nodes = useLive<Node[]>("/nodes?columns=name", 5000).data;
   const one = node.data;
   const gauge = (label: string, used?: number, of?: number, more = {}) => (
     <Gauge key={label} label={label} used={used} of={of} {...more} />
@@ -192,7 +193,7 @@ export function NodePage({ names: [name = ""] }: PageProps) {
             ["Disc free", `${bytes(one.disk_free)} (alarm below ${bytes(one.disk_free_limit)})`],
             ["File descriptors", gauge("File descriptors", one.fd_used, one.fd_total, { plain: true })],
             ["Sockets", gauge("Sockets", one.sockets_used, one.sockets_total, { plain: true })],
-            ["Does not reach", one.partitions?.join(", ") || "nobody: it reaches all"],
+            ["Does not reach", nodes && unreached(one, nodes)],
             ["Version", one.applications?.find((app) => app.name === "warren")?.version],
           ]}
         />

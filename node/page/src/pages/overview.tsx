@@ -1,7 +1,7 @@
 /** The overview page: a health verdict, the message rates and the nodes. */
 
 import { path } from "../api";
-import { count, rate, readyCount, visible } from "../format";
+import { count, figure, rate, visible } from "../format";
 import { type Live, useLive } from "../live";
 import { isActive, type Migration } from "../migration";
 import {
@@ -62,6 +62,7 @@ function Movement(props: { all: Live<Totals & Vhost> }) {
       <Trouble error={all.error} at={all.at} />
       <MessageCharts
         queued={queued}
+        counts={all.data?.counts}
         stats={stats}
         at={all.at}
         source={`${name} ${absent}`}
@@ -92,8 +93,14 @@ function Objects(props: { totals: Totals }) {
   return (
     <Facts
       of={OBJECTS.map(([title, name]) => {
-        const shown = count(props.totals.object_totals[name]);
-        return [title, name === "consumers" ? shown : <Link to={[name]}>{shown}</Link>];
+        const total = props.totals.object_totals[name];
+        if (name === "consumers") return [title, figure(props.totals, total)];
+        return [
+          title,
+          <Link key={name} to={[name]}>
+            {count(total)}
+          </Link>,
+        ];
       })}
     />
   );
@@ -114,9 +121,9 @@ function Growing(props: { queues: Queue[] | undefined }) {
             cell: (one) => <Link to={["queues", one.vhost, one.name]}>{one.name}</Link>,
           },
           { id: "vhost", title: "Virtual host", cell: (one) => visible(one.vhost), wide: true },
-          { id: "queued", title: "Ready", cell: (one) => readyCount(one), number: true },
+          { id: "queued", title: "Ready", cell: (one) => figure(one, one.messages_ready), number: true },
           { id: "growth", title: "More /s", cell: (one) => rate(one.messages_details?.rate), number: true },
-          { id: "takers", title: "Consumers", cell: (one) => count(one.consumers), number: true },
+          { id: "takers", title: "Consumers", cell: (one) => figure(one, one.consumers), number: true },
         ]}
         rows={rows}
         id={(one) => `${one.vhost} ${one.name}`}

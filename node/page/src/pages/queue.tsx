@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { confirm } from "../action";
 import { path, post } from "../api";
 import { readArguments } from "../arguments";
-import { bytes, count, duration, readyCount, visible } from "../format";
+import { bytes, count, duration, figure, visible } from "../format";
 import { granted, grantedWithin, mayMove, ownRights } from "../granted";
 import { useLive } from "../live";
 import type { Binding, Exchange, Explanation, Node, Queue, Stats } from "../model";
@@ -67,6 +67,8 @@ export function places(queue: Queue): Place[] {
     if (!(queue.online?.includes(node) ?? queue.state !== "down"))
       return { node, tone: "bad", text: "does not answer" };
     if (node === leader) return { node, tone: "good", text: "leads" };
+    // Only a leader knows how far a copy is behind.
+    if (queue.counts) return { node, tone: "warn", text: "has a copy" };
     if (!copy?.lag_entries) return { node, tone: "good", text: "has a copy, in step" };
     const behind = copy.lag_ms === undefined ? "" : ` (${duration(copy.lag_ms)})`;
     return { node, tone: "warn", text: `has a copy, ${count(copy.lag_entries)} entries behind${behind}` };
@@ -191,6 +193,7 @@ function Charts(props: { queue: Queue; at: number }) {
   return (
     <MessageCharts
       queued={queue as unknown as Stats}
+      counts={queue.counts}
       stats={queue.message_stats}
       at={props.at}
       source={queue.node ?? ""}
@@ -281,15 +284,18 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
           {queue.counted_on && (
             <p class="warn">▲ The counts are estimated from the copy on {queue.counted_on}.</p>
           )}
+          {queue.counts === "unknown" && (
+            <p class="warn">▲ The number of messages is unknown, because no leader answers.</p>
+          )}
           <Why address={address} away={isAway(queue)} />
           <Charts queue={queue} at={live.at} />
           <Facts
             of={[
               ["Type", queue.type],
-              ["Ready", readyCount(queue)],
+              ["Ready", figure(queue, queue.messages_ready)],
               ["Unacked", count(queue.messages_unacknowledged)],
-              ["Size", bytes(queue.message_bytes)],
-              ["Stored", bytes(queue.stored_bytes)],
+              ["Size", figure(queue, queue.message_bytes, bytes)],
+              ["Stored", figure(queue, queue.stored_bytes, bytes)],
               ["Kept by unacked", bytes(queue.message_bytes_unacknowledged)],
               ["Oldest", duration(queue.oldest_message_age_ms)],
               ["Memory", bytes(queue.memory)],
@@ -308,7 +314,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
           <h2>Copies</h2>
           <Copies queue={queue} done={live.again} />
           <h2>Consumers</h2>
-          <Consumers consumers={queue.consumer_details} of="queue" />
+          <Consumers consumers={queue.consumer_details} of="queue" isPartial={!!queue.counts} />
         </>
       )}
       <h2>Bindings</h2>

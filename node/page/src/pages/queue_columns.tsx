@@ -1,6 +1,6 @@
 /** The columns available in the list of queues. */
 
-import { bytes, count, duration, NONE, rate, readyCount, visible } from "../format";
+import { bytes, count, duration, figure, NONE, rate, visible } from "../format";
 import { type Queue, rateOf } from "../model";
 import { Link, queueTone, State } from "../parts/basics";
 import type { Column } from "../parts/table";
@@ -106,7 +106,7 @@ export const COLUMNS: QueueColumn[] = [
   {
     id: "messages_ready",
     title: "Ready",
-    cell: (queue) => readyCount(queue),
+    cell: (queue) => figure(queue, queue.messages_ready),
     by: (queue) => queue.messages_ready,
     number: true,
     width: "6em",
@@ -156,12 +156,12 @@ export const COLUMNS: QueueColumn[] = [
   {
     id: "consumers",
     title: "Consumers",
-    cell: (queue) => count(queue.consumers),
+    cell: (queue) => figure(queue, queue.consumers),
     by: (queue) => queue.consumers,
     number: true,
     wide: true,
     width: "7.5em",
-    needs: "consumers",
+    needs: "consumers,counts",
   },
   {
     id: "messages_details.rate",
@@ -175,23 +175,23 @@ export const COLUMNS: QueueColumn[] = [
   {
     id: "message_bytes",
     title: "Size",
-    cell: (queue) => bytes(queue.message_bytes),
+    cell: (queue) => figure(queue, queue.message_bytes, bytes),
     by: (queue) => queue.message_bytes,
     number: true,
     wide: true,
     width: "6em",
-    needs: "message_bytes",
+    needs: "message_bytes,counts",
     extra: true,
   },
   {
     id: "stored_bytes",
     title: "Stored",
-    cell: (queue) => bytes(queue.stored_bytes),
+    cell: (queue) => figure(queue, queue.stored_bytes, bytes),
     by: (queue) => queue.stored_bytes,
     number: true,
     wide: true,
     width: "6em",
-    needs: "stored_bytes",
+    needs: "stored_bytes,counts",
     extra: true,
   },
   {

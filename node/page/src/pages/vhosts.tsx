@@ -4,10 +4,11 @@ import type { ComponentChildren } from "preact";
 import { confirm, submit } from "../action";
 import { path } from "../api";
 import { withLosses } from "../counts";
-import { bytes, count, NONE, rate, readyCount, visible } from "../format";
+import { bytes, count, figure, NONE, rate, visible } from "../format";
 import { typedNumber } from "../json";
 import { useLive } from "../live";
-import { type Permission, rateOf, type Vhost } from "../model";
+import { type Counts, type Permission, rateOf, type Vhost } from "../model";
+import { AbsentNodes } from "../parts/absent";
 import {
   type Answers,
   Facts,
@@ -57,21 +58,21 @@ export function Vhosts() {
           {
             id: "ready",
             title: "Ready",
-            cell: (one) => readyCount(one),
+            cell: (one) => figure(one, one.messages_ready),
             by: (one) => one.messages_ready,
             number: true,
           },
           {
             id: "unacked",
             title: "Unacked",
-            cell: (one) => count(one.messages_unacknowledged),
+            cell: (one) => figure(one, one.messages_unacknowledged),
             by: (one) => one.messages_unacknowledged,
             number: true,
           },
           {
             id: "stored",
             title: "Stored",
-            cell: (one) => bytes(one.stored_bytes),
+            cell: (one) => figure(one, one.stored_bytes, bytes),
             by: (one) => one.stored_bytes,
             number: true,
             wide: true,
@@ -162,8 +163,8 @@ export function VhostPage({ names: [name = ""] }: PageProps) {
         <Facts
           of={[
             ["Description", one.description || "none"],
-            ["Ready", readyCount(one)],
-            ["Unacked", count(one.messages_unacknowledged)],
+            ["Ready", figure(one, one.messages_ready)],
+            ["Unacked", figure(one, one.messages_unacknowledged)],
             ["Publish", `${rate(rateOf(one.message_stats, "publish"))}/s`],
             ["Deliver", `${rate(rateOf(one.message_stats, "deliver_get"))}/s`],
             ...Object.entries(one.cluster_state ?? {}).map(([node, state]): [string, ComponentChildren] => [
@@ -175,6 +176,7 @@ export function VhostPage({ names: [name = ""] }: PageProps) {
           ]}
         />
       )}
+      <AbsentNodes what="The rates" />
       <p class="buttons">
         <Link to={["queues"]} query={{ vhost: name }}>
           Its queues
@@ -212,7 +214,8 @@ interface Quota {
   scope: string;
   name: string;
   limit: string;
-  used: number;
+  used: number | null;
+  counts?: Counts;
   waiting_publishers: number;
 }
 
@@ -279,17 +282,19 @@ export function Limits() {
             id: "used",
             title: "In use",
             cell: (one) =>
-              one.use && one.most >= 0 ? (
+              one.use?.counts ? (
+                figure(one.use, one.use.used, bytes)
+              ) : one.use && one.most >= 0 ? (
                 <Gauge
                   label={`Use of ${one.limit}`}
-                  used={one.use.used}
+                  used={one.use.used ?? undefined}
                   of={one.most}
                   plain={!one.limit.includes("byte")}
                 />
               ) : (
                 NONE
               ),
-            by: (one) => (one.use ? one.use.used / Math.max(one.most, 1) : -1),
+            by: (one) => (one.use?.used ?? -1) / Math.max(one.most, 1),
           },
           {
             id: "waiting",

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
-import { rate as asRate, count, NONE } from "../format";
+import { rate as asRate, count, figure, NONE } from "../format";
 import { detailsOf, type Kind, type Line, type Mark, series } from "../series";
 import { dark } from "../theme";
 
@@ -167,12 +167,14 @@ export function Chart(props: {
   what: Kind;
   lines: Line[];
   marks: Mark[];
+  /** The certainty of the newest levels, if they are not exact. */
+  counts?: string | undefined;
   /** The newest figure of a line, when it is known better than from its samples. */
   newest?: (name: string) => number | undefined;
 }) {
   const data = series(props.lines, props.what) as uPlot.AlignedData;
   const newest = (line: Line) => {
-    if (props.what === "level") return count(line.stats?.[line.name] as number | undefined);
+    if (props.what === "level") return figure(props, line.stats?.[line.name] as number | undefined);
     return asRate(props.newest ? props.newest(line.name) : detailsOf(line)?.rate);
   };
   return (

@@ -1,7 +1,7 @@
 // How many messages wait, and how many move: of one queue or of all.
 
 import { useMarks } from "../marks";
-import type { Stats } from "../model";
+import type { Counts, Stats } from "../model";
 import { useMoving } from "../moving";
 import { Chart } from "./chart";
 
@@ -15,6 +15,7 @@ const RATES: Line[] = [
 
 export function MessageCharts(props: {
   queued: Stats | undefined;
+  counts: Counts | undefined;
   stats: Stats | undefined;
   /** When the figures were read. */
   at: number;
@@ -33,6 +34,7 @@ export function MessageCharts(props: {
       <Chart
         title="Queued messages"
         what="level"
+        counts={props.counts}
         marks={marks}
         lines={[
           { title: "ready", colour: 1, stats: queued, name: "messages_ready" },
