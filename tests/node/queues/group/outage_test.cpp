@@ -393,7 +393,8 @@ TEST_F(OutageTest, ADeclarationDoesNotReportAnUnknownLengthAsZero) {
   declaration.durable = true;
   for (const bool passive : {false, true}) {
     declaration.passive = passive;
-    EXPECT_EQ(ask(client_, declaration).frame.as<amqp::QueueDeclareOk>().message_count, 1U);
+    const auto answer = ask(client_, declaration);
+    EXPECT_EQ(answer.frame.as<amqp::QueueDeclareOk>().message_count, 1U);
   }
 }
 
