@@ -13,8 +13,8 @@ node_stopped:
       critical: true
       summary: "{{ $labels.instance }} does not answer"
       advice: |
-        Prometheus does not reach the node. Run `rabbitmqctl cluster_status` on another node. If the node is missing there too, [start
-        it](recovery.md#1-one-node-is-down) or [replace it](replace-node.md). Otherwise check port 15692 and the plugin `rabbitmq_prometheus`.
+        Prometheus does not reach the node. Run `rabbitmqctl cluster_status` on another node. If the node is missing there too,
+        [start it](recovery.md#1-one-node-is-down) or [replace it](replace-node.md). Otherwise check port 15692 and the plugin `rabbitmq_prometheus`.
 no_majority:
   meaning: The node reaches no majority of the disc nodes.
 node_absent:
@@ -25,7 +25,7 @@ node_absent:
       minutes: 1
       summary: "some nodes do not reach {{ $labels.peer }}: look at the host or its network"
       advice: |
-        If the member runs, `rabbitmq-diagnostics cluster_doctor rabbit@b` checks the names, port, cookies and versions in both directions. Do not stop
+        If the named member runs, `rabbitmq-diagnostics cluster_doctor rabbit@b` checks the names, port, cookies and versions in both directions. Do not stop
         another node until this is resolved.
 alarm:
   meaning: A node is short of memory or disc space.
@@ -35,17 +35,18 @@ alarm:
       critical: true
       summary: "{{ $labels.instance }} is above its memory limit; publishers wait"
       advice: |
-        A node is above its memory limit, so all publishers in the cluster are blocked, unless [the alarm's scope is the
-        node](resources.md#alarms-that-stop-only-one-node). `rabbitmq-diagnostics memory_breakdown` shows what uses the memory. Consume or purge long queues,
-        or close surplus connections. If the host has memory to spare, raise the limit with `rabbitmqctl set_vm_memory_high_watermark 0.6`.
+        A node is above its memory limit, so all publishers in the cluster are blocked, unless
+        [the alarm's scope is the node](resources.md#alarms-that-stop-only-one-node). `rabbitmq-diagnostics memory_breakdown` shows what uses the memory.
+        Consume or purge long queues, or close surplus connections. If the host has memory to spare, raise the limit with
+        `rabbitmqctl set_vm_memory_high_watermark 0.6`.
     DiscAlarm:
       expr: rabbitmq_alarms_free_disk_space_watermark == 1
       critical: true
       summary: "{{ $labels.instance }} has too little free disc; publishers wait"
       advice: |
         A node has too little free disc space, so publishers are blocked as with a memory alarm. Free space on that disc, or consume or purge the largest
-        queues, which `rabbitmqctl list_queues name stored_bytes` shows. Check for streams without [limits](../develop/streams.md#limits) and for [kept
-        stores](recovery.md#11-get-messages-out-of-a-kept-store). Never delete files inside the folder `store`.
+        queues, which `rabbitmqctl list_queues name stored_bytes` shows. Check for streams without [limits](../develop/streams.md#limits) and for
+        [kept stores](recovery.md#11-get-messages-out-of-a-kept-store). Never delete files inside the folder `store`.
 partition:
   meaning: A running node does not reach another.
   shares: [MemberUnreachable]
@@ -65,8 +66,8 @@ queue_unavailable:
       minutes: 1
       summary: "{{ $value }} queues serve nobody: state {{ $labels.state }}"
       advice: |
-        `rabbitmqctl list_unresponsive_queues name state` lists them, and `rabbitmqctl explain queue orders` names the missing nodes. Start those nodes. If
-        they are lost, see [recovery](recovery.md).
+        `rabbitmqctl list_unresponsive_queues name state` lists the queues, and `rabbitmqctl explain queue orders` names the missing nodes. Start those nodes.
+        If they are lost, see [recovery](recovery.md).
 publishers_held:
   meaning: The queue's publishers are [held back](../repair/resources.md#runaway-queues).
   alerts:
@@ -75,9 +76,9 @@ publishers_held:
       minutes: 1
       summary: "queue {{ $labels.queue }} in {{ $labels.vhost }} is held ({{ $labels.cause }}); waiting users: {{ $labels.users }}"
       advice: |
-        Other applications go on. The alert names the queue, the cause and the users that wait, and `rabbitmqctl explain queue reports` names their
-        connections. Start the queue's consumers, or purge it. With the cause `vhost_limit`, raise `max-stored-bytes` if the backlog is wanted. With `outage`,
-        start the queue's nodes. With the other causes, give the node more disc space or memory.
+        The alert names the queue, the cause and the users that wait, and `rabbitmqctl explain queue reports` names their connections. Start the queue's
+        consumers, or purge it. With the cause `vhost_limit`, raise `max-stored-bytes` if the backlog is wanted. With `outage`, start the queue's nodes. With
+        the other causes, give the node more disc space or memory.
 queue_out_of_service:
   meaning: An internal fault has [taken the queue out of service](../repair/out-of-service.md).
   alerts:
@@ -104,7 +105,7 @@ node_not_counted:
       minutes: 1
       summary: "{{ $labels.member }} runs, but does not count for fault tolerance: {{ $labels.reason }}"
       advice: |
-        The label `reason` is its [standing](sick-hosts.md#which-nodes-count). Stop no other node until the cause is repaired.
+        The label `reason` is the node's [standing](sick-hosts.md#which-nodes-count). Stop no other node until the cause is repaired.
 node_vanished:
   meaning: A member [has vanished](../operate/replacing-hosts.md), and is not removed yet.
 discovery_failed:
@@ -116,9 +117,9 @@ certificate_expired:
       critical: true
       summary: "{{ $labels.instance }} has an expired certificate"
       advice: |
-        Established connections continue, but new ones fail, so the next broken link between nodes may stop the cluster. [Replace the
-        files](#certificateexpiring) before you restart any node, because a node does not start with an expired inter-node certificate. The tools cannot
-        connect with such a certificate either, so find the file in the log or in `/api/problems`.
+        Established connections continue, but new ones fail, so the next broken link between nodes may stop the cluster.
+        [Replace the files](#certificateexpiring) before you restart any node, because a node does not start with an expired inter-node certificate. The tools
+        cannot connect with such a certificate either, so find the file in the log or in `/api/problems`.
 revocation_list_missing:
   meaning: A [revocation list](../operate/access.md#refuse-revoked-certificates) is outdated or not yet valid, the node has no list at all, or it has refused a certificate for lack of a list in the last hour.
   alerts:
@@ -126,15 +127,15 @@ revocation_list_missing:
       critical: true
       summary: "{{ $labels.instance }} lacks a current revocation list"
       advice: |
-        With `crl_check = true` or `peer`, the clients of that authority cannot connect. With `best_effort`, recently revoked clients can. `rabbitmqctl
-        verdict` names the authority or the file. Put a current list into the folder. If the tools are refused too, read the node's log.
+        With `crl_check = true` or `peer`, the clients of the list's authority cannot connect. With `best_effort`, recently revoked clients can.
+        `rabbitmqctl verdict` names the authority or the file. Put a current list into the folder. If the tools are refused too, read the node's log.
 inodes_low:
   meaning: The file system of the data directory has less than 10 % of its inodes left, and fewer than 100,000.
   alerts:
     FewInodesLeft:
       summary: "{{ $labels.instance }} has few inodes left"
       advice: |
-        Delete the files of other programs, or enlarge the file system.
+        Delete the files of other programs, or enlarge the file system of the data directory.
 descriptors_low:
   meaning: A node uses more than 80 % of the file descriptors that are open to clients.
   alerts:
@@ -188,8 +189,7 @@ setting_differs:
       minutes: 15
       summary: "{{ $labels.instance }} differs from another node in a setting"
       advice: |
-        The behaviour of a queue then depends on the node that leads it. `rabbitmqctl cluster_doctor` names the setting. Correct the file, and restart that
-        node.
+        The behaviour of a queue depends on the node that leads it. `rabbitmqctl cluster_doctor` names the setting. Correct the file, and restart that node.
 store_kept:
   meaning: A node has rejoined, and has kept its former store, which may hold the last copy of confirmed messages.
   alerts:
@@ -237,7 +237,7 @@ messages_given_up:
 dead_letters_kept:
   meaning: The queue keeps dead letters that have failed to arrive, and will send them again.
 copy_out_of_service:
-  meaning: An internal fault has stopped one copy, and another copy serves the queue. Each failed copy counts.
+  meaning: An internal fault has [stopped one copy](../repair/out-of-service.md#one-copy-has-failed), and another copy serves the queue. Each failed copy counts.
   alerts:
     CopyOutOfService:
       expr: warren_out_of_service_copies > 0
@@ -253,8 +253,8 @@ queue_stuck:
       minutes: 1
       summary: "{{ $value }} queues are stuck ({{ $labels.cause }}): rabbitmqctl list_queues name stuck_reason says why"
       advice: |
-        A `hung_consumer` fires the alert after a minute, and the other causes after ten. `rabbitmqctl list_queues name stuck_reason` names the consumer or
-        the message, and the remedy.
+        Causes other than `hung_consumer` must last nine minutes longer. `rabbitmqctl list_queues name stuck_reason` names the consumer or the message, and
+        the remedy.
 shovel_terminated:
   meaning: The shovel has ended with an error.
   alerts:
@@ -304,7 +304,7 @@ one_disc:
       minutes: 5
       summary: "{{ $value }} queues with several copies confirm messages on one disc: start the missing nodes"
       advice: |
-        The loss of that disc would lose messages. Start the missing nodes. `rabbitmqctl list_queues name confirm_discs online` shows the queues.
+        The loss of one disc would lose messages. Start the missing nodes. `rabbitmqctl list_queues name confirm_discs online` shows the queues.
 groups_unordered:
   meaning: A policy gives the queue [message groups](../develop/consuming.md#message-groups), and one of its consumers acknowledges automatically.
 group_key_missing:
@@ -362,8 +362,8 @@ messages_dropped:
       minutes: 5
       summary: clients publish messages that no queue gets
       advice: |
-        `rabbitmqctl list_unroutable` shows their keys and publishers. Add the missing binding, or an [alternate
-        exchange](../develop/exchanges.md#messages-that-match-no-binding).
+        `rabbitmqctl list_unroutable` shows the keys and the publishers of the dropped messages. Add the missing binding, or an
+        [alternate exchange](../develop/exchanges.md#messages-that-match-no-binding).
 publishers_waiting:
   meaning: The queue's publishers wait for an alarm, a hold, a quota or [flow control](../develop/flow-control.md).
 consumers_missing:
@@ -392,8 +392,8 @@ copies_behind:
       minutes: 10
       summary: "copies on {{ $labels.peer }} lack {{ $value }} entries: its disc or its cable is slow"
       advice: |
-        That is normal while a new or returning node catches up. Otherwise the node's disc or network is too slow for the load. Do not stop another node until
-        it has caught up.
+        A lag is normal while a new or returning node catches up. Otherwise the node's disc or network is too slow for the load. Do not stop another node
+        until it has caught up.
 copy_stalled:
   meaning: A copy has lacked the same entries for over a minute.
   alerts:
@@ -402,7 +402,7 @@ copy_stalled:
       minutes: 5
       summary: "a copy on {{ $labels.peer }} has lacked the same entries for a minute: look at that node"
       advice: |
-        Read that node's log, and check its disc and network. `rabbitmqctl explain queue orders` names the copy that is behind.
+        Read the log of the copy's node, and check its disc and network. `rabbitmqctl explain queue orders` names the copy that is behind.
 disc_slow:
   meaning: One sync in a hundred takes more than 250 ms, which delays confirms.
   alerts:
@@ -411,8 +411,8 @@ disc_slow:
       minutes: 10
       summary: the disc of {{ $labels.instance }} holds up confirms
       advice: |
-        Look for other load on the disc, and for failing hardware or a throttled volume. See [when discs are
-        slow](../develop/failover.md#when-discs-are-slow).
+        Look for other load on the disc, and for failing hardware or a throttled volume. See
+        [when discs are slow](../develop/failover.md#when-discs-are-slow).
 clocks_apart:
   meaning: A node's clock differs from another's by more than 5 s.
   alerts:
@@ -421,7 +421,8 @@ clocks_apart:
       minutes: 10
       summary: "the clock of {{ $labels.peer }} differs by {{ $value }} s: look at its time service"
       advice: |
-        Repair its time service. The cluster keeps working, but [expiry times and delays shift](../operate/clustering.md#clocks) when a leader changes.
+        Repair the time service of the node's host. The cluster keeps working, but [expiry times and delays shift](../operate/clustering.md#clocks) when a
+        leader changes.
 loop_held:
   meaning: In the last ten minutes, a node's own work has held its event loop for more than 100 ms.
   alerts:
@@ -429,7 +430,7 @@ loop_held:
       expr: sum by (instance) (increase(warren_loop_holds_total{reason="busy"}[10m])) > 0
       summary: "its own work has held {{ $labels.instance }} for over 100 ms: the log names the cause"
       advice: |
-        All clients of the node wait during such a turn, and after 400 ms the other nodes may suspect it. The log names the cause:
+        All clients of the node wait during a long turn of its event loop, and after 400 ms the other nodes may suspect it. The log names the cause:
 
         ```
         the event loop was busy for 230 ms (228 ms of CPU time), mostly with 'queues'
