@@ -70,6 +70,20 @@ def test_a_lost_majority_first_advises_bringing_the_nodes_back(bed):
     shows(bed.ctl("n3", "verdict", code=1).text, "The broker on rabbit@n3 is stopped", "Not examined")
 
 
+@case(weight=10, **OURS)
+def test_the_verdict_explain_and_the_health_check_agree_on_a_queue_without_a_leader(bed):
+    queue_at(bed, "n1", "q", 0, {"x-queue-type": "quorum"})
+    for name in ("a", "b"):
+        bed.ctl("n1", "set_policy", name, "^q$", '{"max-length": 9}')
+    bed.await_copies("n1")
+    leaders = ("n1", "check_for_quorum_queues_without_an_elected_leader")
+    bed.ctl(*leaders, tool="rabbitmq-diagnostics")
+    bed.power_off("n2", "n3")
+    await_verdict(bed, "outage", 0, "no_majority", "queue_unavailable", "node_absent", "policies_tie")
+    bed.ctl(*leaders, tool="rabbitmq-diagnostics", code=69)
+    shows(bed.ctl("n1", "explain", "queue", "q", code=1).text, "has no leader", "'a' and 'b' tie")
+
+
 @case(1, conf="collect_statistics_interval = 500\n", weight=8, **OURS)
 def test_growing_queues_and_dropped_messages_count_only_for_the_users_of_their_vhost(bed):
     bed.ctl("n1", "add_vhost", "other")

@@ -216,5 +216,6 @@ def test_a_kept_store_is_a_problem_until_it_is_deleted(bed):
     folder.mkdir()
     await_warning(bed, "n1", "store_kept", "export_kept_messages .*store.kept-6")
     shows(bed.ctl("n1", "verdict", code=1).text, "store.kept-6.*delete the folder")
+    shows(bed.ctl("n1", "explain", "stop", bed["n1"].node, code=None).text, "store.kept-6.*delete the folder")
     folder.rmdir()
     await_end(bed, "n1", "store_kept")

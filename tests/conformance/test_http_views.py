@@ -81,7 +81,7 @@ def test_problems_are_reported_until_they_are_solved(env):
         explained = get(env.node, f"explain/queue/{vhost}/{queue}")
         eq((explained["ok"], "exchange 'dlx' does not exist" in explained["text"]), (False, True))
     eq([env.http("GET", f"/api/health/checks/condition/{kind}")[0]
-        for kind in ("queue_full", "no_majority", "unheard_of")], [503, 200, 404])
+        for kind in ("queue_full", "no_majority", "unheard_of", "disc_slow")], [503, 200, 404, 404])
     eq(problems(env.node, user=env.user(vhost=env.vhost(), tags=["management"]), password="pw"), {})
     channel.exchange("dlx", "fanout")
     channel.bind("paused", "dlx")

@@ -51,3 +51,4 @@ def test_a_tie_for_many_queues_hides_no_other_tie(env):
     eq((count, len(reasons)), (41, 6))
     has(reasons["rare"], "'c' and 'd' tie")
     has(ties(env, vhost, "exchange_policies_tie")[1]["amq.topic"], "'e' and 'f' tie")
+    has(env.ctl("explain", "route", "amq.topic", "key", "-p", vhost, check=False).out, "'e' and 'f' tie")
