@@ -45,10 +45,8 @@ struct PlainDeletion {
   std::string name{queue->def().name};
   int restarts_left{3};  ///< how often the deletion may start again
 
-  /// A queue whose condition is checked is closed instead, and a node-local one ends at once.
-  bool needs_notice() const {
-    return has_lasting_transfers(broker) && !condition.any() && !queue->def().own;
-  }
+  /// A node-local queue ends at once.
+  bool needs_notice() const { return has_lasting_transfers(broker) && !queue->def().own; }
 
   void start() const {
     if (needs_notice()) broker.queue_deleter().notices().announce_count(queue->def());

@@ -249,7 +249,11 @@ void QueueDeleter::judge(bool agreed) {
   }
   for (const auto uid : over) {
     hide(uid);
-    broker_.queues().served(uid)->close();
+    const auto queue = broker_.queues().served(uid);
+    queue->close();
+    // A stream has no seal, so its next leader would be open again.
+    if (queue->def().type == metadata::QueueType::stream && has_lasting_transfers(broker_))
+      notices_.announce_count(queue->def());
   }
   for (const auto& [asked, messages] : plain) hide(asked.uid);
   for (const auto uid : used) tell(uid);  // a waiting client may use any queue at once
