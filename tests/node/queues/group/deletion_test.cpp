@@ -13,10 +13,9 @@
 namespace warren::broker::test {
 namespace {
 
-/// The queue `q` has a copy on each node, and may keep dead letters for `target`.
-class SealedDeletionTest : public GroupTest {
+class ClusterDeletionTest : public GroupTest {
  protected:
-  SealedDeletionTest() {
+  ClusterDeletionTest() {
     metadata::PutCluster cluster;
     cluster.def = {std::string(16, 'c'), "rabbit@n1", {"lasting_transfers"}};
     everywhere(cluster);
@@ -27,14 +26,7 @@ class SealedDeletionTest : public GroupTest {
       member.def.name = "rabbit@n" + std::to_string(each.id);
       everywhere(member);
     }
-    FieldTable arguments;
-    arguments.set("x-dead-letter-exchange", FieldValue(""));
-    arguments.set("x-dead-letter-routing-key", FieldValue("target"));
-    declare(arguments);
     next_uid_ = uid_ + 1;
-    queue_on(2, "target");
-    elect(1);
-    run();
   }
 
   void delete_through(MemberId member, const char* name, const DeleteIf& condition = {}) {
@@ -46,6 +38,23 @@ class SealedDeletionTest : public GroupTest {
   void pass_seconds(int seconds) {
     for (; seconds > 0; --seconds) pass(1'000);
   }
+
+  std::optional<QueueDeletion> deletion_;
+};
+
+/// The queue `q` has a copy on each node, and may keep dead letters for `target`.
+class SealedDeletionTest : public ClusterDeletionTest {
+ protected:
+  SealedDeletionTest() {
+    FieldTable arguments;
+    arguments.set("x-dead-letter-exchange", FieldValue(""));
+    arguments.set("x-dead-letter-routing-key", FieldValue("target"));
+    declare(arguments);
+    queue_on(2, "target");
+    elect(1);
+    run();
+  }
+
   bool has_left_remainder() const {
     return std::ranges::any_of(history_, [](const metadata::Command& command) {
       const auto* deletion = std::get_if<metadata::DeleteQueue>(&command);
@@ -60,8 +69,6 @@ class SealedDeletionTest : public GroupTest {
     EXPECT_EQ(deletion_->result.error().code, Errc::unavailable);
     EXPECT_TRUE(is_listed("target"));
   }
-
-  std::optional<QueueDeletion> deletion_;
 };
 
 TEST_F(SealedDeletionTest, AQueueThatOwesNothingLeavesNoRemainderEvenIfACopyIsCutOff) {
@@ -179,6 +186,94 @@ TEST_F(SealedDeletionTest, AnEmptyQueueIsDeletedOnceItsSourceHasTheNextLeader) {
   elect(3);
   pass_seconds(3);
   EXPECT_FALSE(is_listed("target"));
+}
+
+/// The client is on node 2, whose proposal is never committed, so the queue `q` stays counted.
+class CountedDeletionTest : public ClusterDeletionTest {
+ protected:
+  CountedDeletionTest() {
+    queue_on(2, "source");
+    client_on(2).send(publish_frame(1, Pub{"", "source", "moved"}));
+    run();
+    broker(2).endpoint("/", "source")->get(1'000, true, [this](const GetResult& got) {
+      message_ = copy_record(got.delivery->message, {});
+    });
+    run();
+  }
+
+  void count() {
+    node(2).env->majority = false;
+    delete_through(2, "q");
+    ASSERT_TRUE(deletion_ && !deletion_->result);
+    node(2).env->majority = true;
+  }
+  bool takes(MemberId server, const PublishBatchRef& batch) {
+    batch->block = message_;
+    batch->count = 1;
+    const RecordRef record{0, 0};
+    const auto queue = broker(server).queues().served(broker(server).endpoint("/", "q")->def().uid);
+    const std::uint64_t before = queue->depth().ready;
+    queue->publish(*batch, {&record, 1});
+    run();
+    return queue->depth().ready != before;
+  }
+  bool takes_shovelled(MemberId server) {
+    const PublishBatchRef batch(new PublishBatch(nullptr));
+    batch->terms =
+        std::make_shared<PublishTerms>(PublishTerms{Transfer{uid_ + 1, 1, 1, {}, {++number_}}});
+    return takes(server, batch);
+  }
+  bool takes_from(MemberId server, PublisherTraits::Role role) {
+    const PublishBatchRef batch(new PublishBatch(nullptr));
+    batch->traits.role = role;
+    return takes(server, batch);
+  }
+  void expect_refusals_for_a_while(MemberId server) {
+    EXPECT_FALSE(takes_shovelled(server));
+    EXPECT_FALSE(takes_from(server, PublisherTraits::Role::mover));
+    EXPECT_TRUE(takes_from(server, PublisherTraits::Role::unknown));
+    pass_seconds(12);
+    EXPECT_TRUE(takes_shovelled(server));
+    EXPECT_TRUE(takes_from(server, PublisherTraits::Role::mover));
+  }
+
+  BlockRef message_;
+  std::uint64_t number_{0};
+};
+
+TEST_F(CountedDeletionTest, AQueueWithoutARaftGroupTakesNoMoveAfterItsCount) {
+  queue_on(1, "q", false);
+  count();
+  expect_refusals_for_a_while(1);
+}
+
+TEST_F(CountedDeletionTest, AQueueTakesNoMoveAfterTheClientsNodeHasProposedItsDeletion) {
+  declare();
+  elect(1);
+  run();
+  count();
+  expect_refusals_for_a_while(1);
+}
+
+TEST_F(CountedDeletionTest, NoLeaderOfAStreamTakesAMoveAfterItsCount) {
+  declare({}, metadata::QueueType::stream);
+  elect(1);
+  run();
+  count();
+  EXPECT_FALSE(takes_shovelled(1));
+  elect(3);
+  run();
+  expect_refusals_for_a_while(3);
+}
+
+TEST_F(CountedDeletionTest, ANodeWithoutALeaseKeepsTheNotice) {
+  queue_on(1, "q", false);
+  count();
+  node(1).env->has_lease = false;
+  pass_seconds(12);
+  node(1).env->has_lease = true;
+  pass_seconds(1);
+  expect_refusals_for_a_while(1);
 }
 
 }  // namespace

@@ -19,6 +19,12 @@ TEST_F(StreamTest, reading_removes_nothing) {
   EXPECT_EQ(queue_->depth().ready, 3U);
 }
 
+TEST_F(StreamTest, ADeletionCountsTheMessagesThatAwaitTheirCommit) {
+  publish({"a", "b"});
+  EXPECT_EQ(queue_->depth().ready, 2U);
+  EXPECT_EQ(queue_->stats().ready, 0U);
+}
+
 TEST_F(StreamTest, readers_begin_where_they_say) {
   host_.clock.advance(10'000'000);
   publish({"a", "b"});

@@ -7,6 +7,7 @@
 #include <numeric>
 
 #include "base/bytes.h"
+#include "cluster/replica/records.h"
 #include "node/backup/message_section.h"
 #include "node/message/contents_slice.h"
 #include "node/protocols/stream/access/chunk_reader.h"
@@ -493,6 +494,28 @@ TEST_F(StreamAccess, AStreamWithTooManyReferencesTakesOnlyKnownPublishers) {
   EXPECT_EQ(machine_.index()->messages(), 0U);
   send("0", {1, 2});
   EXPECT_EQ(machine_.index()->messages(), 1U);
+}
+
+TEST_F(StreamAccess, ReferencesCountInTheMemoryBudgetAndStopWhenTheirShareIsUsedUp) {
+  static MemoryAccount account;  // It outlives the fixture.
+  machine_.charge_to(&account);
+  TrackedNumbers& ids = machine_.index()->sequences();
+  ids.set(kKeepingReference, 0, 1);
+  for (std::size_t n = 0; n < TrackedNumbers::kMost; ++n)
+    ids.set(std::to_string(n) + std::string(200, 'x'), 1, 1);
+  (void)machine_.index()->changed_rows();
+  account.set_share(MemoryAccount::kUnlimited);
+  send("known", {1});
+  EXPECT_GT(account.used(), TrackedNumbers::kMost * 250);
+  account.set_share(account.used());
+  StreamHandle handle(link());
+  send(handle, "new", {1});
+  settle_all();
+  EXPECT_TRUE(handle.is_fenced());
+  send("known", {2});
+  EXPECT_EQ(machine_.index()->messages(), 2U);
+  (void)machine_.restore(replica::NoRows(), 0);
+  EXPECT_EQ(account.used(), 0U);
 }
 
 TEST(TrackedNumbersBound, TheReferencesWrittenLongestAgoAreDropped) {

@@ -1,0 +1,70 @@
+// The route of a delayed message whose leader fails during the first attempt.
+
+#include <string>
+
+#include "tests/node/queues/group/group_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+/// Node 1 leads the store of the exchange `later`. It has sent a due message to the queue `far` on
+/// node 3, and has failed before that arrived.
+class DueRouteTest : public GroupTest {
+ protected:
+  DueRouteTest() {
+    everywhere(metadata::PutCluster{{std::string(16, 'c'), "rabbit@n1", {"lasting_transfers"}}});
+    metadata::ExchangeDef exchange;
+    exchange.vhost = "/";
+    exchange.name = "later";
+    exchange.type = "x-delayed-message";
+    exchange.arguments.set("x-delayed-type", FieldValue("fanout"));
+    everywhere(metadata::DeclareExchange{exchange});
+    metadata::QueueDef store;
+    store.vhost = "/";
+    store.name = "later";
+    store.type = metadata::QueueType::quorum;
+    store.delays = true;
+    store.home = 1;
+    store.replicas = {1, 2, 3};
+    store.uid = uid_;
+    everywhere(metadata::DeclareQueue{store});
+    elect(1);
+    queue_on(3, "far");
+    everywhere(metadata::Bind{binding_of("far")});
+    Pub message{"later", "", "m"};
+    message.headers.set("x-delay", FieldValue(std::int32_t{100}));
+    client_on(2).send(publish_frame(1, message));
+    run();
+    net_.stalled = {1, 3};
+    pass(120);
+    kill(1);
+    net_.stalled = {};
+    for (const MemberId member : {2U, 3U}) give_up(member, 1, true);
+  }
+
+  static metadata::BindingDef binding_of(const char* queue) {
+    return {"/", "later", queue, true, "", {}};
+  }
+  void fail_over() {
+    ASSERT_EQ(ready_on(3, "far"), 0U);
+    elect(2);
+    for (int second = 0; second < 5; ++second) pass(1'000);
+  }
+};
+
+TEST_F(DueRouteTest, AQueueThatIsUnboundDuringTheFailoverGetsTheMessage) {
+  everywhere(metadata::Unbind{binding_of("far")});
+  fail_over();
+  EXPECT_EQ(ready_on(3, "far"), 1U);
+}
+
+TEST_F(DueRouteTest, AQueueThatIsBoundDuringTheFailoverDoesNotGetTheMessage) {
+  queue_on(3, "late");
+  everywhere(metadata::Bind{binding_of("late")});
+  fail_over();
+  EXPECT_EQ(ready_on(3, "far"), 1U);
+  EXPECT_EQ(ready_on(3, "late"), 0U);
+}
+
+}  // namespace
+}  // namespace warren::broker::test
