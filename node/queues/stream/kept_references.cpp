@@ -18,7 +18,8 @@ std::string keeping_record() { return encode_tracking({kKeepingReference, 0}, Tr
 
 /// The keeping record is among the references.
 bool exceeds_references(const StreamIndex& index, const MessageView& record) {
-  const bool lacks_memory = index.account() != nullptr && index.account()->room() == 0;
+  const bool lacks_memory =
+      index.sequences().account() != nullptr && index.sequences().account()->room() == 0;
   const std::size_t most = lacks_memory ? TrackedNumbers::kMost : kPublisherReferencesMax;
   if (index.sequences().all().size() <= most || record.restore_mark() != 0) return false;
   const auto pack = read_pack(record);

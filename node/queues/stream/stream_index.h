@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "base/index_set.h"
-#include "base/memory/memory_account.h"
 #include "node/queues/queue/once/received_transfers.h"
 #include "node/queues/queue/producers.h"
 #include "node/queues/queue/transfers.h"
@@ -108,9 +107,6 @@ class StreamIndex {
   std::size_t memory_bytes() const;
   /// The part of memory_bytes() that references and stored offsets take.
   std::size_t reference_bytes() const;
-  /// The account in which the machine counts reference_bytes(), or null.
-  MemoryAccount* account() const { return account_; }
-  void set_account(MemoryAccount* account) { account_ = account; }
   void check_invariants() const;
 
  private:
@@ -151,7 +147,6 @@ class StreamIndex {
   TrackedNumbers sequences_{'w'}, fences_{'f'};
   std::shared_ptr<FollowIndex> follow_;
   std::set<std::uint64_t> dirty_;  ///< rows of blocks
-  MemoryAccount* account_{nullptr};
 };
 
 /// Whether this is the key of the head row, which every checkpoint of a stream has and that of no

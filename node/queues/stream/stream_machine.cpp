@@ -15,7 +15,8 @@ void StreamMachine::apply(const replica::Command& command) {
 }
 
 void StreamMachine::charge_references() {
-  if (MemoryAccount* account = index_->account()) charge_.set(*account, index_->reference_bytes());
+  if (MemoryAccount* account = index_->sequences().account())
+    charge_.set(*account, index_->reference_bytes());
 }
 
 void StreamMachine::apply_record(const replica::Command& command) {
@@ -109,9 +110,9 @@ void StreamMachine::checkpoint(replica::RowSink& rows) {
 }
 
 Result<void> StreamMachine::restore(const replica::RowSource& rows, raft::Index) {
-  MemoryAccount* const account = index_->account();
+  MemoryAccount* const account = index_->sequences().account();
   index_ = std::make_shared<StreamIndex>();
-  index_->set_account(account);
+  index_->sequences().set_account(account);
   auto read = rows.each(
       [&](std::string_view key, std::string_view value) { return index_->restore(key, value); });
   charge_references();

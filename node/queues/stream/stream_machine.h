@@ -35,7 +35,7 @@ class StreamMachine final : public replica::StateMachine {
 
   const std::shared_ptr<StreamIndex>& index() const { return index_; }
   /// Counts the references and stored offsets in the account, which outlives the machine.
-  void charge_to(MemoryAccount* account) { index_->set_account(account); }
+  void charge_to(MemoryAccount* account) { index_->sequences().set_account(account); }
   /// The listener hears of each chunk that readers can get.
   void set_listener(std::weak_ptr<StreamCopyListener> listener) { listener_ = std::move(listener); }
   /// The leader supplies the answers of is_read_on().

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory/memory_account.h"
 #include "base/result.h"
 
 namespace warren::broker {
@@ -39,6 +40,9 @@ class TrackedNumbers {
   std::uint64_t arrived_ms(std::string_view reference) const;
   const All& all() const { return all_; }
   std::size_t memory_bytes() const;
+  /// The account in which the stream's machine counts these numbers, or null.
+  MemoryAccount* account() const { return account_; }
+  void set_account(MemoryAccount* account) { account_ = account; }
 
   /// Adds the rows that have changed since the previous call.
   void add_changed_rows(Rows& rows);
@@ -48,6 +52,7 @@ class TrackedNumbers {
 
  private:
   char prefix_;
+  MemoryAccount* account_{nullptr};
   All all_;
   std::size_t long_name_bytes_{0};  ///< by which the references in `all_` exceed a typical one
   std::set<std::string, std::less<>> changed_;
