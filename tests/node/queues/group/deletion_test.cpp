@@ -202,10 +202,10 @@ class CountedDeletionTest : public ClusterDeletionTest {
   }
 
   void count() {
-    node(2).env->majority = false;
+    for (Node& each : nodes_) each.env->majority = false;
     delete_through(2, "q");
     ASSERT_TRUE(deletion_ && !deletion_->result);
-    node(2).env->majority = true;
+    for (Node& each : nodes_) each.env->majority = true;
   }
   bool takes(MemberId server, const PublishBatchRef& batch) {
     batch->block = message_;

@@ -12,13 +12,16 @@ namespace {
 class DueRouteTest : public GroupTest {
  protected:
   DueRouteTest() {
-    everywhere(metadata::PutCluster{{std::string(16, 'c'), "rabbit@n1", {"lasting_transfers"}}});
+    everywhere(metadata::PutCluster{
+        {std::string(16, 'c'), "rabbit@n1", {"delayed_messages", "lasting_transfers"}}});
     metadata::ExchangeDef exchange;
     exchange.vhost = "/";
     exchange.name = "later";
     exchange.type = "x-delayed-message";
     exchange.arguments.set("x-delayed-type", FieldValue("fanout"));
-    everywhere(metadata::DeclareExchange{exchange});
+    // A proposal would add a store that has no copies.
+    for (Node& each : nodes_)
+      EXPECT_TRUE(each.broker->commit(metadata::DeclareExchange{exchange}, false));
     metadata::QueueDef store;
     store.vhost = "/";
     store.name = "later";
@@ -35,6 +38,7 @@ class DueRouteTest : public GroupTest {
     message.headers.set("x-delay", FieldValue(std::int32_t{100}));
     client_on(2).send(publish_frame(1, message));
     run();
+    EXPECT_EQ(stats().ready, 1U);
     net_.stalled = {1, 3};
     pass(120);
     kill(1);
