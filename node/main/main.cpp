@@ -15,9 +15,9 @@
 #include "node/runtime/warning_watch.h"
 #include "node/migration/service/migration_service.h"
 #include "node/standby/service/standby_service.h"
+#include "node/stats/copy_survey.h"
 
 #ifdef WARREN_WITH_PERF
-#include "node/stats/copy_survey.h"
 #include "node/perf/perf.h"
 #endif
 
