@@ -71,6 +71,20 @@ def test_a_dot_is_no_separator_between_mqtt_clients(site):
 
 
 @rule()
+def test_a_copy_from_the_http_api_reaches_the_subscribers_of_its_topic(site):
+    site.put(f"queues/{site.vhost}/kept", {"durable": True})
+    binding = f"/api/bindings/{site.vhost}/e/amq.topic/q/kept"
+    eq(site.node.http("POST", binding, {"routing_key": "a.#"})[0], 201)
+    site.client().publish("a.b/c", qos=1)
+    dotted, other = (site.client(filters={name: 0, "end": 0}) for name in ("a.b/c", "a/b/c"))
+    messages = f"queues/{site.vhost}/kept/messages"
+    original = site.get(messages)["messages"][0]["id"]
+    eq(site.node.http("POST", f"/api/{messages}/{original}/publish", {})[0], 200)
+    site.client().publish("end")
+    eq([topics_until(dotted, "end"), topics_until(other, "end")], [["a.b/c"], []])
+
+
+@rule()
 def test_topic_permissions_hold_for_a_filter_with_dots(site):
     user = limited(site, write=r"^own\.[^.]+$", read=r"^own\.1\.")
     eq([site.client(user=user).subscribe({name: 0}) for name in ("own.2/#", "own.1/#")], [[135], [0]])

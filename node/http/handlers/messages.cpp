@@ -9,8 +9,10 @@
 #include "base/turn/debts.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/routing/mqtt_bindings.h"
 #include "node/clients/message_writer.h"
 #include "node/clients/publish_admission.h"
+#include "node/clients/rights.h"
 #include "node/clients/subscriptions.h"
 #include "node/http/handlers/api_caller.h"
 #include "node/control/message_row.h"
@@ -19,6 +21,7 @@
 #include "node/http/server/call.h"
 #include "node/message/conversion.h"
 #include "node/message/frame_fit.h"
+#include "node/message/mqtt_topic.h"
 #include "node/message/text_properties.h"
 
 #include <algorithm>
@@ -125,6 +128,7 @@ bool has_client_left(const Call& call) { return call.request.has_hung_up && call
 struct Publication {
   std::string_view exchange, key, props, payload;
   std::optional<broker::NativeSection> native{};
+  std::string_view topic{};  ///< of an MQTT message, if its key does not determine it
 };
 
 /// `is_given_up` says that the client has left while a fault kept its request waiting.
@@ -144,7 +148,7 @@ void send_publication(const CallRef& call, const Publication& message, bool is_g
     if (error.code != Errc::exhausted) return call->fail(error);
     call->fail(503, "unavailable", "publishing is blocked: " + error.text);
   };
-  if (auto routed = writer.route(message.exchange, message.key, broker::IfUnroutable::report); !routed)
+  if (auto routed = writer.route(message.exchange, message.key, broker::IfUnroutable::report, message.topic); !routed)
     return refuse(routed.error());
   if (writer.waits_for_bindings()) {
     broker.env().await_freshness([call, again, is_given_up, since = broker.steady_ms()] {
@@ -219,6 +223,14 @@ bool is_valid_edit(const json::object& body) {
   });
 }
 
+/// The writer checks only the routing key, which lacks the end of a long topic.
+Result<void> may_publish_topic(const CallRef& call, const Publication& message) {
+  if (message.topic.size() <= message.key.size()) return {};
+  const std::string key = mqtt::to_routing_key(message.topic);
+  const std::string_view whole(key);
+  return broker::may_publish(call->broker(), {call->user}, call->at("vhost"), message.exchange, {&whole, 1});
+}
+
 /// An edited copy has no native section, because that describes the original.
 void send_copy(const CallRef& call, const FetchedMessageRef& message,
                const std::shared_ptr<const json::object>& edit, bool is_given_up) {
@@ -228,7 +240,11 @@ void send_copy(const CallRef& call, const FetchedMessageRef& message,
   const broker::MessageView original = message->view();
   Publication copy{original.exchange(), original.routing_key(), original.props(), original.body(),
                    broker::native_of(original)};
-  if (edit->empty()) return send_publication(call, copy, is_given_up, again);
+  if (edit->empty()) {
+    copy.topic = broker::routing::mqtt_topic_of(original, copy.key);
+    if (auto allowed = may_publish_topic(call, copy); !allowed) return call->fail(allowed.error());
+    return send_publication(call, copy, is_given_up, again);
+  }
   const auto props = with_edited_headers(broker::basic_properties(original), *edit);
   if (!props) return call->fail(props.error());
   copy.props = *props;
