@@ -10,6 +10,7 @@
 #include "node/control/cluster_listing.h"
 #include "node/control/timeline/event_listing.h"
 #include "node/control/views/unserved_queues.h"
+#include "node/queues/serving_member.h"
 #include "node/stats/counter_sums.h"
 #include "node/stats/name_filter.h"
 #include "node/stats/ranking.h"
@@ -18,10 +19,6 @@ namespace warren::server {
 
 namespace json = boost::json;
 
-std::uint64_t serving_member(const broker::Broker& broker, const metadata::QueueDef& def) {
-  return def.moves() ? broker.queues().leader_of(def.uid) : def.home;
-}
-
 namespace {
 
 constexpr std::size_t kMergeStep = 64;  // objects that one step looks at
@@ -29,7 +26,8 @@ constexpr std::size_t kMergeStep = 64;  // objects that one step looks at
 /// The name of the member that serves a queue; "" when there is none.
 std::string serving_member_name(const AdminCall& call, const metadata::QueueDef* def) {
   if (def == nullptr) return "";
-  const auto* member = call.broker().catalogue().find_member(serving_member(call.broker(), *def));
+  const auto* member =
+      call.broker().catalogue().find_member(serving_member(call.broker().queues(), *def));
   return member == nullptr ? "" : member->name;
 }
 
@@ -52,7 +50,8 @@ class MemberQueueWalk {
   bool some(const metadata::MemberDef& member, const Show& show) {
     const bool more = walk_.some(call_.broker().catalogue(), &metadata::Vhost::queues, kMergeStep,
                                  [&](const auto&, const metadata::QueueDef& def) {
-                                   if (serving_member(call_.broker(), def) == member.id) show(def);
+                                   if (serving_member(call_.broker().queues(), def) == member.id)
+                                     show(def);
                                  });
     if (!more) walk_ = metadata::VhostWalk<>(call_.vhosts());
     return more;

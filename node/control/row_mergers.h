@@ -1,15 +1,11 @@
 #pragma once
 // How the members' rows of each cluster-wide list are merged: the values of `AdminMethod::merge`.
 
-#include <cstdint>
 #include <memory>
 
 #include "node/control/admin.h"
 
 namespace warren::server {
-
-/// The member that has the queue's figures; 0 when there is none, or no cluster.
-std::uint64_t serving_member(const broker::Broker& broker, const metadata::QueueDef& def);
 
 /// Shows the rows of all members that answer.
 std::unique_ptr<RowMerger> concatenate_rows(const AdminCall& call);

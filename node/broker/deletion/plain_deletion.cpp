@@ -9,19 +9,20 @@
 #include "node/broker/deletion/awaited_ends.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/queues/atomic_commit.h"
+#include "node/queues/serving_member.h"
 
 namespace warren::broker {
 namespace {
 
-pipe::MemberId serving_member(const Broker& broker, const metadata::QueueDef& def) {
-  const pipe::MemberId home = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
-  return home == broker.options().self ? 0 : home;
+bool is_other_member(const Broker& broker, pipe::MemberId member) {
+  return member != 0 && member != broker.options().self;
 }
 
 /// Has the node that serves the queue wait for its debts. Returns false if the queue has moved.
 void await_debts(Broker& broker, const metadata::QueueDef& def, QueueDebts::Done done) {
-  const pipe::MemberId home = serving_member(broker, def);
-  if (home == 0) return broker.queue_deleter().debts().wait(def.uid, std::move(done));
+  const pipe::MemberId home = serving_member(broker.queues(), def);
+  if (!is_other_member(broker, home))
+    return broker.queue_deleter().debts().wait(def.uid, std::move(done));
   broker.pipes().remote(def, home)->await_letters([done = std::move(done)](Asked<bool> answer) {
     done(answer.error != QueueError::home_down);
   });
@@ -30,8 +31,9 @@ void await_debts(Broker& broker, const metadata::QueueDef& def, QueueDebts::Done
 /// Returns false if this node has no session with the node that serves the queue.
 bool ask_server_to_delete(Broker& broker, const metadata::QueueDef& def, const DeleteIf& condition,
                           const QueueDeleter::Done& done) {
-  const pipe::MemberId home = serving_member(broker, def);
-  if (home != 0) return broker.pipes().end_queue(home, def.uid, condition, done);
+  const pipe::MemberId home = serving_member(broker.queues(), def);
+  if (is_other_member(broker, home))
+    return broker.pipes().end_queue(home, def.uid, condition, done);
   broker.queue_deleter().end_if(def.uid, condition, done);
   return true;
 }
@@ -185,8 +187,9 @@ void begin_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,
   const metadata::QueueDef& def = queue->def();
   // No other node can delete a node-local queue.
   if (condition.any() || (def.own && metadata::is_remainder(def))) {
-    const pipe::MemberId home = serving_member(broker, def);
-    if (home == 0) return broker.queue_deleter().end_if(def.uid, condition, std::move(done));
+    const pipe::MemberId home = serving_member(broker.queues(), def);
+    if (!is_other_member(broker, home))
+      return broker.queue_deleter().end_if(def.uid, condition, std::move(done));
     const auto answered = [&broker, queue, condition, done](const QueueDeletion& end) {
       if (end.refused != QueueError::home_down || !queue->def().moves()) return done(end);
       // It waits for the next leader.

@@ -8,7 +8,7 @@
 
 #include "node/bridges/bridges.h"
 #include "node/control/cluster_listing.h"
-#include "node/control/row_mergers.h"
+#include "node/queues/serving_member.h"
 
 namespace warren::server {
 
@@ -80,7 +80,7 @@ class FederationMerger final : public RowMerger {
     if (object.uid != 0) {
       const metadata::QueueDef* queue = catalogue.find_queue(object.uid);
       if (queue == nullptr) return "the queue has been deleted";
-      member = serving_member(call_.broker(), *queue);
+      member = serving_member(call_.broker().queues(), *queue);
       if (member == 0) return "the queue has no leader, and its links run on its leader";
     } else if (member == 0) {
       return "no node leads the cluster's metadata, and the links of exchanges run on the leader";

@@ -11,7 +11,7 @@
 #include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_values.h"
-#include "node/control/row_mergers.h"
+#include "node/queues/serving_member.h"
 #include "node/stats/copy_survey.h"
 
 namespace warren::server {
@@ -29,7 +29,7 @@ class UnservedListing {
             const CopySurvey::Names& silent) {
     if (call_.sink->closed()) return false;
     const auto* leader =
-        call_.broker().catalogue().find_member(serving_member(call_.broker(), def));
+        call_.broker().catalogue().find_member(serving_member(call_.broker().queues(), def));
     // A leader that answers was elected after the rows were gathered, and is not missing.
     const bool is_missing =
         leader != nullptr && (!def.moves() || !is_within_reach(*call_.app, *leader, silent));

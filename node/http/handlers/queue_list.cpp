@@ -14,12 +14,12 @@
 #include "node/control/await_leaders.h"
 #include "node/control/cluster_listing.h"
 #include "node/control/rates.h"
-#include "node/control/row_mergers.h"
 #include "node/control/views/unserved_queues.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
 #include "node/http/server/collector.h"
+#include "node/queues/serving_member.h"
 #include "node/stats/queue_columns.h"
 
 namespace warren::http {
@@ -66,7 +66,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
 
   const metadata::Catalogue& catalogue() const { return call_->broker().catalogue(); }
   std::uint64_t owner(const metadata::QueueDef& def) const {
-    return server::serving_member(call_->broker(), def);
+    return broker::serving_member(call_->broker().queues(), def);
   }
   /// A sink for the rows of a cluster-wide list. It notes the members that gave no answer.
   std::shared_ptr<Collector> collector(void (QueueList::*take)(const json::object&),
