@@ -243,6 +243,7 @@ void done_with_stored_bytes(AdminCall& call, std::string_view column, bool is_ex
 }
 
 void list_vhosts(AdminCall& call) {
+  const broker::StoredBytes stored_bytes(call.broker());
   bool is_exact = true;
   for (const auto& [name, vhost] : call.broker().catalogue().vhosts()) {
     const auto& def = vhost.def;
@@ -259,7 +260,7 @@ void list_vhosts(AdminCall& call) {
                     {"protected_from_deletion", def.protected_from_deletion}, {"tracing", def.tracing},
                     {"cluster_state", json::object{{node, "running"}}},
                     {"metadata", std::move(facts)}};
-    put_figure(row, "stored_bytes", broker::stored_bytes_of(call.broker(), name));
+    put_figure(row, "stored_bytes", stored_bytes.of(name));
     is_exact = is_exact && !row.contains("counts");
     call.sink->row(row);
   }

@@ -1,6 +1,5 @@
 #include "node/broker/quotas/limit_usage.h"
 
-#include <algorithm>
 #include <cmath>
 #include <utility>
 
@@ -13,6 +12,8 @@ namespace warren::broker {
 
 namespace {
 
+constexpr std::size_t kLeaderlessExamined = 128;
+
 /// Returns false if the limit is not one of the publish rate.
 bool fill_rate_usage(const RateLimits& rates, LimitUsage& row) {
   if (row.limit != access::kMaxPublishRate && row.limit != access::kMaxPublishByteRate)
@@ -23,26 +24,14 @@ bool fill_rate_usage(const RateLimits& rates, LimitUsage& row) {
   return true;
 }
 
-/// With many leaderless queues, every virtual host is assumed to have one.
-bool lacks_a_leader(Broker& broker, const std::string& vhost) {
-  constexpr std::size_t kLeaderlessExamined = 128;
-  const Queues& queues = broker.queues();
-  if (queues.leaderless().size() > kLeaderlessExamined) return true;
-  return std::ranges::any_of(queues.leaderless(), [&](metadata::QueueUid uid) {
-    const auto queue = queues.endpoint(uid);
-    // A new queue is empty while it elects its first leader.
-    return queue && queue->def().vhost == vhost &&
-           (queues.term_of(uid) != 0 || !queue->reachable() || broker.env().lacks_majority());
-  });
-}
-
-Figure used_by_vhost(Broker& broker, const metadata::Vhost& vhost, std::string_view limit) {
+Figure used_by_vhost(Broker& broker, const StoredBytes& stored, const metadata::Vhost& vhost,
+                     std::string_view limit) {
   const std::string& name = vhost.def.name;
   if (limit == access::kMaxQueues) return vhost.queues.size();
   if (limit == access::kMaxMqttSessions) return vhost.client_state.count(metadata::kSessionEntry);
   if (limit == access::kMaxRetainedMessages)
     return vhost.client_state.count(metadata::kRetainedEntry);
-  if (limit == access::kMaxStoredBytes) return stored_bytes_of(broker, name);
+  if (limit == access::kMaxStoredBytes) return stored.of(name);
   const VhostRuntime* runtime = broker.vhost(name);
   return (runtime == nullptr ? 0 : runtime->connections) +
          broker.env().used_elsewhere("vhosts", name);
@@ -50,19 +39,34 @@ Figure used_by_vhost(Broker& broker, const metadata::Vhost& vhost, std::string_v
 
 }  // namespace
 
-Figure stored_bytes_of(Broker& broker, const std::string& vhost) {
-  const std::uint64_t reported = broker.alarms().holds().stored_bytes(vhost);
-  return lacks_a_leader(broker, vhost) ? Figure::estimate(reported) : reported;
+StoredBytes::StoredBytes(Broker& broker)
+    : broker_(broker),
+      all_lack_a_leader_(broker.queues().leaderless().size() > kLeaderlessExamined) {
+  if (all_lack_a_leader_) return;
+  const Queues& queues = broker.queues();
+  for (const metadata::QueueUid uid : queues.leaderless()) {
+    const auto queue = queues.endpoint(uid);
+    // A new queue is empty while it elects its first leader.
+    if (queue && (queues.term_of(uid) != 0 || !queue->reachable() || broker.env().lacks_majority()))
+      lacking_a_leader_.insert(queue->def().vhost);
+  }
+}
+
+Figure StoredBytes::of(const std::string& vhost) const {
+  const std::uint64_t reported = broker_.alarms().holds().stored_bytes(vhost);
+  return all_lack_a_leader_ || lacking_a_leader_.contains(vhost) ? Figure::estimate(reported)
+                                                                 : reported;
 }
 
 std::vector<LimitUsage> limit_usage(Broker& broker) {
   const RateLimits& rates = broker.clients().quotas().rates();
+  const StoredBytes stored(broker);
   std::vector<LimitUsage> rows;
   for (const auto& [name, vhost] : broker.catalogue().vhosts())
     for (const auto& [limit, value] : vhost.def.limits) {
       if (value < 0) continue;
       LimitUsage row{LimitScope::vhost, name, limit, static_cast<std::uint64_t>(value)};
-      if (!fill_rate_usage(rates, row)) row.used = used_by_vhost(broker, vhost, limit);
+      if (!fill_rate_usage(rates, row)) row.used = used_by_vhost(broker, stored, vhost, limit);
       rows.push_back(std::move(row));
     }
   for (const auto& [name, user] : broker.catalogue().users())

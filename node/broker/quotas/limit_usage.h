@@ -2,6 +2,7 @@
 // Each limit of a virtual host or user, together with how much of it the cluster uses.
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,9 +24,19 @@ struct LimitUsage {
   const char* scope_name() const { return scope == LimitScope::user ? "user" : "vhost"; }
 };
 
-/// The bytes that the leaders report for a virtual host. They are an estimate while one of its
-/// queues has no leader.
-Figure stored_bytes_of(Broker& broker, const std::string& vhost);
+/// The bytes that the leaders report for each virtual host. They are an estimate while one of its
+/// queues has no leader. One object serves a whole listing, and must not outlive the turn.
+class StoredBytes {
+ public:
+  explicit StoredBytes(Broker& broker);
+
+  Figure of(const std::string& vhost) const;
+
+ private:
+  Broker& broker_;
+  bool all_lack_a_leader_;  ///< This is assumed if many queues have no leader.
+  std::set<std::string> lacking_a_leader_;
+};
 
 /// Order: virtual hosts before users, then by name and by limit. A negative limit is left out.
 std::vector<LimitUsage> limit_usage(Broker& broker);

@@ -65,8 +65,9 @@ void put_holds(MetricsText& text, broker::Broker& broker) {
   for (const auto& [of, count] : series) text.series(of, static_cast<double>(count));
   text.family("warren_vhost_stored_bytes", Metric::gauge,
               "Bytes of the messages of a virtual host in the cluster, without further copies");
+  const broker::StoredBytes stored_bytes(broker);
   for (const auto& [name, vhost] : broker.catalogue().vhosts())
-    if (const broker::Figure stored = broker::stored_bytes_of(broker, name); stored.is_exact())
+    if (const broker::Figure stored = stored_bytes.of(name); stored.is_exact())
       text.series(labels({{"vhost", name}}), static_cast<double>(*stored.value()));
 }
 
