@@ -96,7 +96,10 @@ class LoginBackendMaker {
       timer->async_wait(
           [timer, work = std::move(work)](const boost::system::error_code&) { work(); });
     };
-    return logins::make_oauth_backend(*settings_.oauth, {*http, loop_, log_, after});
+    const auto in_slices = [&loop = loop_](std::function<bool()> step) {
+      loop.background_tasks().add("waiting tokens", std::move(step));
+    };
+    return logins::make_oauth_backend(*settings_.oauth, {*http, loop_, log_, after, in_slices});
   }
 
   const config::ProtectionSettings& settings_;

@@ -44,12 +44,13 @@ IssuerKeys::IssuerKeys(config::OAuthProviderSettings provider, Millis refresh_ms
 
 bool IssuerKeys::await_key(const std::string& id, const std::string& token,
                            std::function<void()> then) {
-  if (stopped_) return false;
-  if (waiting_.size() >= kWaitingMax || (!fetching_ && !take_fetch_allowance())) return false;
-  waiting_.push_back({id, token, std::move(then), fetching_});
+  if (waiting_.size() + unanswered_.size() >= kWaitingMax || !may_await_fetch()) return false;
+  waiting_.push_back({id, token, std::move(then), ended_fetches_ + (fetching_ ? 2 : 1)});
   fetch();
   return true;
 }
+
+bool IssuerKeys::may_await_fetch() { return !stopped_ && (fetching_ || take_fetch_allowance()); }
 
 bool IssuerKeys::take_fetch_allowance() {
   const Millis now = links_.clock.steady_ms();
@@ -120,25 +121,13 @@ void IssuerKeys::failed(const std::string& url, const Error& error) {
 
 void IssuerKeys::finish() {
   fetching_ = false;
-  std::vector<Waiter> waiters = std::exchange(waiting_, {});
-  if (failure_.empty())
-    for (Waiter& waiter : waiters)
-      waiter.has_key = keys_.has_signer_of(waiter.key_id, *access::split_token(waiter.token));
-  // A fetch that found a new key was caused by a rotation, so it does not count against the rate.
-  const auto was_right = [](const Waiter& waiter) { return !waiter.joined_late && waiter.has_key; };
-  if (std::any_of(waiters.begin(), waiters.end(), was_right))
-    allowance_full_at_ms_ -= kFetchPauseMs;
-
-  const auto is_answered = [this](const Waiter& waiter) {
-    return !waiter.joined_late || !failure_.empty() || waiter.has_key;
-  };
-  if (!std::all_of(waiters.begin(), waiters.end(), is_answered) && take_fetch_allowance()) {
-    for (Waiter& waiter : waiters)
-      if (!is_answered(waiter))
-        waiting_.push_back(
-            {waiter.key_id, waiter.token, std::exchange(waiter.then, nullptr), false});
-    fetch();
-  }
+  ++ended_fetches_;
+  for (Waiter& waiter : std::exchange(waiting_, {})) unanswered_.push_back(std::move(waiter));
+  if (!unanswered_.empty() && !std::exchange(is_answering_, true))
+    links_.in_slices([weak = weak_from_this()] {
+      const auto self = weak.lock();
+      return self && self->answer_next();
+    });
 
   if (!std::exchange(refresh_armed_, true))
     links_.after(failure_.empty() ? refresh_ms_ : std::min(refresh_ms_, kRetryMs),
@@ -148,8 +137,29 @@ void IssuerKeys::finish() {
                    self->refresh_armed_ = false;
                    self->fetch();
                  });
-  for (const Waiter& waiter : waiters)
-    if (waiter.then) waiter.then();
+}
+
+/// Takes one login, because its signature may be checked against several keys. Returns false if
+/// none is left.
+bool IssuerKeys::answer_next() {
+  Waiter waiter = std::move(unanswered_.front());
+  unanswered_.pop_front();
+  const bool has_key =
+      failure_.empty() && keys_.has_signer_of(waiter.key_id, *access::split_token(waiter.token));
+  const bool had_its_fetch = waiter.fetch <= ended_fetches_;
+  // A fetch that found a new key was caused by a rotation, so it does not count against the rate.
+  if (has_key && had_its_fetch && waiter.fetch > refunded_fetch_) {
+    refunded_fetch_ = waiter.fetch;
+    allowance_full_at_ms_ -= kFetchPauseMs;
+  }
+  if (!has_key && !had_its_fetch && failure_.empty() && may_await_fetch()) {
+    waiting_.push_back(std::move(waiter));
+    fetch();
+  } else {
+    waiter.then();
+  }
+  is_answering_ = !unanswered_.empty();
+  return is_answering_;
 }
 
 }  // namespace warren::logins

@@ -2,6 +2,7 @@
 // Keeps the signing keys of one issuer up to date.
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -50,17 +51,18 @@ class IssuerKeys : public std::enable_shared_from_this<IssuerKeys> {
   struct Waiter {
     std::string key_id, token;
     std::function<void()> then;
-    bool joined_late{false};  ///< the running fetch may be older than the key
-    bool has_key{false};
+    std::uint64_t fetch{0};  ///< the first one that begins after the login; others may lack its key
   };
   using BodyHandler = void (IssuerKeys::*)(const Result<std::string>&);
 
+  bool may_await_fetch();
   bool take_fetch_allowance();
   void get(const std::string& url, BodyHandler handler);
   void discovered(const Result<std::string>& body);
   void received_keys(const Result<std::string>& body);
   void failed(const std::string& url, const Error& error);
   void finish();
+  bool answer_next();
 
   const config::OAuthProviderSettings provider_;
   const Millis refresh_ms_;
@@ -70,8 +72,11 @@ class IssuerKeys : public std::enable_shared_from_this<IssuerKeys> {
   bool fetching_{false}, refresh_armed_{false}, stopped_{false};
   Millis allowance_full_at_ms_{0};
   std::string failure_;
-  std::vector<std::string> logged_causes_;  // since the last success
-  std::vector<Waiter> waiting_;
+  std::vector<std::string> logged_causes_;              // since the last success
+  std::uint64_t ended_fetches_{0}, refunded_fetch_{0};  // Fetches are numbered from 1.
+  std::vector<Waiter> waiting_;                         // for the running fetch
+  std::deque<Waiter> unanswered_;                       // Their fetch has ended.
+  bool is_answering_{false};
 };
 
 }  // namespace warren::logins

@@ -18,6 +18,8 @@ struct IssuerLinks {
   Logger& log;
   /// Runs the work on the broker's thread after a delay.
   std::function<void(Millis, std::function<void()>)> after;
+  /// Repeats the step in the slices of later turns, until it returns false.
+  std::function<void(std::function<bool()>)> in_slices;
 };
 
 }  // namespace warren::logins

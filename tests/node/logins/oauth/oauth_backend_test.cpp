@@ -67,7 +67,8 @@ class OAuthBackendTest : public ::testing::Test, public outbound::HttpClient, pu
     const auto after = [this](Millis delay, std::function<void()> work) {
       timers.emplace_back(delay, std::move(work));
     };
-    backend = make_oauth_backend(settings, {*this, clock, *this, after}).value();
+    const auto in_slices = [this](std::function<bool()> step) { tasks.push_back(std::move(step)); };
+    backend = make_oauth_backend(settings, {*this, clock, *this, after, in_slices}).value();
   }
   void start_with(const std::vector<std::string>& ids) {
     start();
@@ -81,7 +82,11 @@ class OAuthBackendTest : public ::testing::Test, public outbound::HttpClient, pu
     const auto request = asked.front();
     asked.pop_front();
     request.second(std::move(response));
+    while (runs_tasks && !tasks.empty()) step();
     return request.first;
+  }
+  void step() {
+    if (!tasks.at(0)()) tasks.pop_front();
   }
   std::string answer(const std::string& body, int status = 200) {
     return answer_with(outbound::HttpResponse{status, body});
@@ -113,6 +118,8 @@ class OAuthBackendTest : public ::testing::Test, public outbound::HttpClient, pu
   ManualClock clock;
   std::deque<std::pair<std::string, outbound::HttpDone>> asked;
   std::vector<std::pair<Millis, std::function<void()>>> timers;
+  std::deque<std::function<bool()>> tasks;
+  bool runs_tasks{true};  ///< after each answer of the issuer
   std::vector<std::string> warnings;
   std::shared_ptr<access::RemoteBackend> backend;
 };
@@ -208,6 +215,36 @@ TEST_F(OAuthBackendTest, OnlyTokensThatNeedAKeyWaitAndTheirNumberIsBounded) {
   for (std::size_t count = 0; count < IssuerKeys::kWaitingMax; ++count)
     ASSERT_EQ(state_of(token), "waits");
   EXPECT_NE(state_of(token), "waits");
+}
+
+TEST_F(OAuthBackendTest, EachStepAnswersOneWaitingLoginAndTheOthersStillCount) {
+  start_with({});
+  std::vector<Outcome> outcomes(IssuerKeys::kWaitingMax);
+  for (Outcome& outcome : outcomes) outcome = login(signed_by("a"));
+  runs_tasks = false;
+  answer(key_set({"a"}));
+  EXPECT_EQ(state_of(signed_by("b")), "refused");
+  for (const Outcome& outcome : outcomes) {
+    ASSERT_EQ(state(outcome), "waits");
+    step();
+    ASSERT_EQ(state(outcome), "accepted");
+  }
+  EXPECT_TRUE(tasks.empty());
+}
+
+TEST_F(OAuthBackendTest, LateLoginsShareOneFurtherFetchEvenIfItEndsBetweenTheirSteps) {
+  start_with({"a"});
+  fire_timer();
+  const Outcome first = login(signed_by("b")), second = login(signed_by("c")),
+                third = login(signed_by("d"));
+  runs_tasks = false;
+  answer(key_set({"a"}));
+  step();
+  step();
+  runs_tasks = true;
+  answer(key_set({"b"}));
+  EXPECT_EQ(state(first) + state(second) + state(third), "acceptedrefusedrefused");
+  EXPECT_TRUE(asked.empty());
 }
 
 TEST_F(OAuthBackendTest, ATokenThatExpiresWhileItWaitsIsRefused) {
