@@ -188,6 +188,9 @@ std::shared_ptr<QueueEndpoint> Broker::endpoint(std::string_view vhost, std::str
 Departure Broker::depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell,
                          std::span<const metadata::QueueUid> awaited) {
   const auto& def = queue.def();
+  // A due message has no ticket until its route is decided, and the decision needs no new record.
+  if (def.delays && !tell && message.ticket == nullptr)
+    return {{}, due_targets(*this, def, message.position, message.message, due_properties(*this, def, message.message))};
   Departure way = def.delays ? holding_.route_due(def, message.position, message.message)
                              : route_dead_letter(*this, def, message.message, reason, tell, awaited);
   if (way.block) pass_restore_mark(catalogue_, message.message, way.block->data());

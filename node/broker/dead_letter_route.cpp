@@ -1,16 +1,47 @@
 #include "node/broker/dead_letter_route.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "cluster/metadata/remainder.h"
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
+#include "node/broker/delivery_headers.h"
+#include "node/broker/routing/holding.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
+#include "node/message/properties.h"
 #include "node/queues/queue/queue.h"
 
 namespace warren::broker {
+
+namespace {
+
+using DueTargets = std::vector<std::shared_ptr<QueueEndpoint>>;
+using AwaitedStops = std::span<const TargetLines::Stop>;
+
+/// Returns no queue unless all of them still exist.
+DueTargets queues_of_intact_route(const Broker& broker, AwaitedStops awaited) {
+  DueTargets targets;
+  targets.reserve(awaited.size());
+  for (const TargetLines::Stop& stop : awaited) {
+    auto queue = broker.queues().endpoint(stop.queue_uid);
+    if (!queue || metadata::is_remainder(queue->def())) return {};
+    targets.push_back(std::move(queue));
+  }
+  return targets;
+}
+
+/// A message keeps the queues that it waits for, even if the bindings lead elsewhere by now.
+void add_awaited_queues(AwaitedStops awaited, std::vector<metadata::QueueUid>& uids) {
+  if (awaited.empty()) return;
+  for (const TargetLines::Stop& stop : awaited) uids.push_back(stop.queue_uid);
+  std::ranges::sort(uids);
+  uids.erase(std::unique(uids.begin(), uids.end()), uids.end());
+}
+
+}  // namespace
 
 Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, MessageView message,
                             DeathReason reason, bool tell,
@@ -76,6 +107,44 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
                                     .clear_flags = kAllCopies,
                                     .defers_large_body = true});
   return out;
+}
+
+bool honours_delay(const metadata::QueueDef& delay, const metadata::Catalogue& catalogue) {
+  if (delay.arguments.empty()) return true;
+  const auto* exchange = catalogue.find_exchange(delay.vhost, delay.name);
+  return exchange == nullptr || routing::holding_of(*exchange).delays;
+}
+
+std::string due_properties(const Broker& broker, const metadata::QueueDef& delay,
+                           const MessageView& message) {
+  return honours_delay(delay, broker.catalogue())
+             ? after_delay(message.props())
+             : without_bcc(message.props()).value_or(std::string(message.props()));
+}
+
+DueTargets due_targets(Broker& broker, const metadata::QueueDef& delay, Position position,
+                       const MessageView& message, std::string_view props) {
+  const auto source = broker.queues().queue(delay.uid);
+  const TargetLines* const lines = source ? target_lines_of(*source) : nullptr;
+  const AwaitedStops awaited = lines != nullptr ? lines->awaited_by(position) : AwaitedStops();
+  if (DueTargets fixed = queues_of_intact_route(broker, awaited); !fixed.empty()) return fixed;
+
+  VhostRuntime* vhost = broker.vhost(delay.vhost);
+  amqp::PropertiesScan scan, sent;
+  if (vhost == nullptr || !amqp::scan_properties(message.props(), scan) ||
+      !amqp::scan_properties(props, sent))
+    return {};
+  std::vector<std::string_view> extra;
+  if (scan.has_extra_keys && !collect_extra_keys(scan.headers, extra)) extra.clear();
+  std::vector<metadata::QueueUid> uids;
+  const RoutingProperties routed(props, sent.headers, native_of(message));
+  const RoutedParts parts{delay.name,     message.routing_key(),
+                          extra,          routed.headers(),
+                          routed.props(), routing::mqtt_topic_of(message, message.routing_key())};
+  vhost->router.route(parts.exchange, parts.routing_key, extra, parts.headers, uids,
+                      parts.properties, routing::Hold::behind, parts.topic);
+  add_awaited_queues(awaited, uids);
+  return broker.queue_deleter().vacancies().targets_of(delay.vhost, parts, uids);
 }
 
 }  // namespace warren::broker

@@ -4,18 +4,14 @@
 #include <utility>
 
 #include "node/broker/broker.h"
-#include "node/broker/dead_letter.h"
+#include "node/broker/dead_letter_route.h"
 #include "node/broker/definitions/admission.h"
-#include "node/broker/delivery_headers.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/delay.h"
 #include "node/broker/routing/holding.h"
-#include "node/broker/routing/mqtt_bindings.h"
 #include "node/broker/routing/stable_hash.h"
-#include "node/message/conversion.h"
 #include "node/message/copy_record.h"
 #include "node/message/properties.h"
-#include "node/queues/queue/queue.h"
 
 namespace warren::broker {
 
@@ -32,22 +28,6 @@ std::optional<metadata::Command> delay_for(const metadata::ExchangeDef& exchange
   def.delays = true;
   def.arguments = routing::holding_arguments(exchange);
   return metadata::DeclareQueue{std::move(def)};
-}
-
-/// An exchange that only drops duplicates leaves the header x-delay to the exchanges bound to it.
-bool honours_delay(const metadata::QueueDef& delay, const metadata::Catalogue& catalogue) {
-  if (delay.arguments.empty()) return true;
-  const auto* exchange = catalogue.find_exchange(delay.vhost, delay.name);
-  return exchange == nullptr || routing::holding_of(*exchange).delays;
-}
-
-/// A message keeps the queues that it waits for, even if the bindings lead elsewhere by now.
-void add_awaited_queues(const TargetLines& lines, Position position,
-                        std::vector<metadata::QueueUid>& uids) {
-  if (lines.awaited_by(position).empty()) return;
-  for (const TargetLines::Stop& stop : lines.awaited_by(position)) uids.push_back(stop.queue_uid);
-  std::ranges::sort(uids);
-  uids.erase(std::unique(uids.begin(), uids.end()), uids.end());
 }
 
 }  // namespace
@@ -127,28 +107,8 @@ MessageKey HoldingExchanges::key_of(const QueueEndpoint& queue, const MessageVie
 Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position position,
                                       MessageView message) {
   Departure out;
-  VhostRuntime* vhost = broker_.vhost(delay.vhost);
-  amqp::PropertiesScan scan;
-  if (vhost == nullptr || !amqp::scan_properties(message.props(), scan)) return out;
-  std::vector<std::string_view> extra;
-  if (scan.has_extra_keys && !collect_extra_keys(scan.headers, extra)) extra.clear();
-  const std::string props =
-      honours_delay(delay, broker_.catalogue())
-          ? after_delay(message.props())
-          : without_bcc(message.props()).value_or(std::string(message.props()));
-  amqp::PropertiesScan sent;
-  if (!amqp::scan_properties(props, sent)) return out;
-  std::vector<metadata::QueueUid> uids;
-  const RoutingProperties routed(props, sent.headers, native_of(message));
-  const RoutedParts parts{delay.name,     message.routing_key(),
-                          extra,          routed.headers(),
-                          routed.props(), routing::mqtt_topic_of(message, message.routing_key())};
-  vhost->router.route(parts.exchange, parts.routing_key, extra, parts.headers, uids,
-                      parts.properties, routing::Hold::behind, parts.topic);
-  const auto source = broker_.queues().queue(delay.uid);
-  if (TargetLines* const lines = source ? target_lines_of(*source) : nullptr)
-    add_awaited_queues(*lines, position, uids);
-  out.targets = broker_.queue_deleter().vacancies().targets_of(delay.vhost, parts, uids);
+  const std::string props = due_properties(broker_, delay, message);
+  out.targets = due_targets(broker_, delay, position, message, props);
   if (out.targets.empty()) return out;
   // The message's time to live begins here.
   out.block =

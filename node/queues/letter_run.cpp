@@ -26,10 +26,14 @@ class DeadLetterReceipt final : public Publisher {
 
 /// A queue that is declared again inherits the line. Former dead letters have their own, because a
 /// hold does not stop a message that returns to its queue.
-std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way) {
-  const bool has_died = (MessageView(way.block->data()).flags() & kDeadLettered) != 0;
+std::uint64_t line_of(const metadata::QueueDef& target, const MessageView& message) {
+  const bool has_died = (message.flags() & kDeadLettered) != 0;
   // The line is logged, so it must never change.
   return fnv1a_64(target.name) ^ (target.delays ? 1U : 0U) ^ (has_died ? 2U : 0U);
+}
+
+std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way) {
+  return line_of(target, MessageView(way.block->data()));
 }
 
 bool lacks_body(const Departure& way) {

@@ -18,6 +18,7 @@ namespace warren::broker {
 
 /// The line in which a delayed message waits for the queue. See TargetLines.
 std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way);
+std::uint64_t line_of(const metadata::QueueDef& target, const MessageView& message);
 /// Whether the message goes to some queue, and its body has still to be copied.
 bool lacks_body(const Departure& way);
 

@@ -45,11 +45,13 @@ void note_held(Outbox::LetterRoutes& routes, Position position, const Departure&
       routes.awaited.add(position, target->def().uid);
 }
 
-std::vector<TargetLines::Stop> stops_of(const Departure& way) {
+/// `record` is the Departure or its original message, which lead to the same lines.
+template <class Record>
+std::vector<TargetLines::Stop> stops_of(const Departure& way, const Record& record) {
   std::vector<TargetLines::Stop> stops;
   stops.reserve(way.targets.size());
   for (const auto& target : way.targets)
-    stops.push_back({line_of(target->def(), way), target->def().uid});
+    stops.push_back({line_of(target->def(), record), target->def().uid});
   return stops;
 }
 
@@ -158,8 +160,10 @@ void TransferSender::send_kept(QueueEndpoint& queue, const Delivery& message, De
 
 std::string TransferSender::route_of_due(QueueEndpoint& queue, Position position,
                                          const MessageView& message) {
+  // Without a ticket, the owner names the targets and makes no record.
   const Delivery due{.position = position, .message = message};
-  StoredRoute route{false, stops_of(owner_.depart(queue, due, DeathReason::expired, false))};
+  StoredRoute route{false,
+                    stops_of(owner_.depart(queue, due, DeathReason::expired, false), message)};
   work_.budget().pay(std::ssize(route.stops) * kLetterTargetCost);
   std::ranges::sort(route.stops, {}, &TargetLines::Stop::target);
   return route.stops.empty() ? std::string() : route.encode();
@@ -268,7 +272,7 @@ bool TransferSender::leave_out_waiting(const metadata::QueueDef& source, Positio
   }
   // A delayed message outlives the deletion of all its queues. An exchange that deduplicates must
   // keep its publishers' order instead, and only the queue of such an exchange has arguments.
-  lines->set_route(position, stops_of(way), !reached_some && source.arguments.empty());
+  lines->set_route(position, stops_of(way, way), !reached_some && source.arguments.empty());
   work_.budget().pay(std::ssize(way.targets) * kLetterTargetCost);
   const Millis now = clock_.steady_ms();
   bool must_wait = false;

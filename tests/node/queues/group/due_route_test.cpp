@@ -70,5 +70,14 @@ TEST_F(DueRouteTest, AQueueThatIsBoundDuringTheFailoverDoesNotGetTheMessage) {
   EXPECT_EQ(ready_on(3, "late"), 0U);
 }
 
+TEST_F(DueRouteTest, AMessageIsRoutedAnewIfTheQueueOfItsRouteIsGone) {
+  everywhere(metadata::DeleteQueue{"/", "far", 0});
+  queue_on(3, "late");
+  everywhere(metadata::Bind{binding_of("late")});
+  elect(2);
+  for (int second = 0; second < 5; ++second) pass(1'000);
+  EXPECT_EQ(ready_on(3, "late"), 1U);
+}
+
 }  // namespace
 }  // namespace warren::broker::test
