@@ -75,28 +75,29 @@ AuditLine with_messages(AuditLine line, const Figure& messages) {
 
 void delete_and_audit(Broker& broker, const Actor& actor,
                       const std::shared_ptr<QueueEndpoint>& queue, const DeleteIf& condition,
-                      QueueDeleter::Done done) {
+                      DeletionWithDebts::Done done) {
   const AuditLine line =
       *command_line(metadata::DeleteQueue{queue->def().vhost, queue->def().name, 0});
   auto ticket = broker.events().on() ? broker.events().expect(line.subject(), actor.user) : nullptr;
-  broker.delete_queue(
-      queue, condition,
-      [&log = broker.log(), actor, line, ticket, done = std::move(done)](const QueueDeletion& end) {
-        if (end.refused == QueueError::none && end.result)
-          with_messages(line, end.messages).write(log, actor);
-        else if (end.refused == QueueError::none)
-          line.write_failed(log, actor, end.result.error().code);
-        done(end);
-      });
+  broker.flow().fan_outs().complete(queue->def().uid);
+  delete_with_debts(broker, queue, condition,
+                    [&log = broker.log(), actor, line, ticket,
+                     done = std::move(done)](const DeletionWithDebts& end) {
+                      if (end.refused == QueueError::none && end.result)
+                        with_messages(line, end.messages).write(log, actor);
+                      else if (end.refused == QueueError::none)
+                        line.write_failed(log, actor, end.result.error().code);
+                      done(end);
+                    });
 }
 
 }  // namespace
 
 void delete_queue_as(Broker& broker, const Actor& actor,
                      const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
-                     QueueDeleter::Done done) {
+                     DeletionWithDebts::Done done) {
   if (const auto allowed = check_unprotected(broker, queue->def()); !allowed)
-    return done({QueueError::none, allowed, 0});
+    return done({{QueueError::none, allowed, 0}});
   condition.requester = actor.requester;
   delete_and_audit(broker, actor, queue, condition, std::move(done));
 }

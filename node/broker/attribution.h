@@ -10,6 +10,7 @@
 
 #include "base/audit.h"
 #include "node/broker/broker.h"
+#include "node/broker/deletion/plain_deletion.h"
 
 namespace warren::broker {
 
@@ -44,7 +45,7 @@ void apply_as(Broker& broker, const Actor& actor, const metadata::Command& comma
 /// Broker::delete_queue in the actor's name.
 void delete_queue_as(Broker& broker, const Actor& actor,
                      const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
-                     QueueDeleter::Done done);
+                     DeletionWithDebts::Done done);
 /// Deletes a queue that a failed request has just created, unless it is in use or has messages.
 /// A policy does not protect such a queue.
 void undo_declaration_as(Broker& broker, const Actor& actor,

@@ -350,12 +350,13 @@ void Topology::delete_queue(const std::string& name, const DeleteIf& condition,
                     "by {} queues",
                     caller_.where("queue", name), condition.unused ? "if-unused" : "if-empty",
                     metadata::queue_type_name(type))));
-  auto ended = [=, this, alive = caller_.alive()](const QueueDeletion& end) {
+  auto ended = [=, this, alive = caller_.alive()](const DeletionWithDebts& end) {
     if (alive.expired()) return;
     if (end.refused != QueueError::none)
       return repeat_if_safe(caller_.error_of(end.refused, queue->def()), operation, done, again);
     if (!end.result) return repeat_if_safe(end.result.error(), operation, done, again);
-    done(end.messages);
+    // The protocols would report an unknown number as 1, although the queue was empty.
+    done(end.found_none ? Figure() : end.messages);
   };
   delete_queue_as(caller_.broker(), actor_for(operation), queue, condition, std::move(ended));
 }

@@ -154,6 +154,22 @@ def test_the_deletion_of_an_unavailable_queue_does_not_report_it_as_empty(bed):
     bed.await_log("n2", "delete_queue .*name=away counts=unknown")
 
 
+@case(**OURS)
+def test_the_count_of_a_deletion_is_not_exact_while_a_source_does_not_answer(bed):
+    channel = bed.channel("n2")
+    channel.exchange_declare("dead", "fanout", durable=True)
+    for queue, messages in (("full", 3), ("empty", 0), ("by-amqp", 0)):
+        queue_at(bed, "n2", queue, messages, QUORUM)
+        channel.queue_bind(queue, "dead")
+    queue_at(bed, "n1", "source", 1, {**ONE_COPY, "x-dead-letter-exchange": "dead"})
+    fail(bed, "n1", "source")
+    shows(bed.ctl("n2", "delete_queue", "full").text, "with an estimated 3 ready messages")
+    ask(bed, "n2", "DELETE", "queues/%2F/empty", code=204)
+    eq(channel.queue_delete("by-amqp").method.message_count, 0)
+    bed.await_log("n2", "name=full messages=3 counts=estimated", "name=empty counts=unknown",
+                  "name=by-amqp counts=unknown")
+
+
 @case(5, **OURS, steady=False)
 def test_the_metrics_count_the_best_copy_once(bed):
     everyone = [f"n{number}" for number in range(1, 6)]

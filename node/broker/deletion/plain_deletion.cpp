@@ -149,27 +149,31 @@ bool may_await_letters(Broker& broker, metadata::QueueUid uid) {
 }
 
 void delete_with_debts(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,
-                       const DeleteIf& condition, QueueDeleter::Done done) {
+                       const DeleteIf& condition, DeletionWithDebts::Done done) {
   const metadata::QueueDef& def = queue->def();
   // The successor of a queue that is out of service gets the messages that wait for it.
   if (!has_lasting_transfers(broker) || metadata::is_remainder(def) ||
       broker.queues().faults().is_out_of_service(def.uid))
-    return begin_deletion(broker, queue, condition, std::move(done));
+    return begin_deletion(broker, queue, condition,
+                          [done = std::move(done)](const QueueDeletion& end) { done({end}); });
   const auto go_on = [&broker, queue, condition, done = std::move(done)](DebtCount debts) {
     const std::uint64_t owed = debts.count;
     // Another deletion may have come first.
-    if (metadata::is_remainder(queue->def())) return done({QueueError::gone, {}, 0});
+    if (metadata::is_remainder(queue->def())) return done({{QueueError::gone, {}, 0}});
     if (owed != 0) WARREN_PROBE("a deletion counts owed messages");
-    if (condition.empty && owed != 0) return done({QueueError::not_empty, {}, owed});
+    if (condition.empty && owed != 0) return done({{QueueError::not_empty, {}, owed}});
     if (condition.empty && !debts.is_complete)
-      return done({QueueError::none,
-                   make_error(Errc::unavailable,
-                              "the queue may not be empty, because a node or a queue that may keep "
-                              "messages for it does not answer; nothing was changed"),
-                   0});
+      return done(
+          {{QueueError::none,
+            make_error(Errc::unavailable,
+                       "the queue may not be empty, because a node or a queue that may keep "
+                       "messages for it does not answer; nothing was changed"),
+            0}});
     begin_deletion(broker, queue, condition,
-                   [&broker, uid = queue->def().uid, owed, done](QueueDeletion end) {
-                     end.messages += owed;
+                   [&broker, uid = queue->def().uid, debts, done](const QueueDeletion& own) {
+                     DeletionWithDebts end{own, own.messages == 0 && debts.count == 0};
+                     end.messages +=
+                         debts.is_complete ? debts.count : Figure::estimate(debts.count);
                      const metadata::QueueDef* const left = broker.catalogue().find_queue(uid);
                      if (end.refused != QueueError::none || !end.result || left == nullptr ||
                          !metadata::is_remainder(*left))

@@ -154,6 +154,29 @@ TEST_F(SealedDeletionTest, AQueueIsNotKnownToBeEmptyWhileASourceHasNoLeader) {
   EXPECT_FALSE(is_listed("target"));
 }
 
+TEST_F(SealedDeletionTest, TheCountOfADeletionIsAnEstimateWhileASourceHasNoLeader) {
+  queue_on(2, "unrelated");
+  client_on(2).send(publish_frame(1, Pub{"", "target", "m"}));
+  run();
+  kill(1);
+  for (const MemberId member : {2U, 3U}) give_up(member, 1, true);
+  pass(50);
+  delete_through(2, "target");
+  EXPECT_TRUE(deletion_ && deletion_->messages == Figure::estimate(1));
+  delete_through(2, "unrelated");
+  EXPECT_TRUE(deletion_ && deletion_->messages == 0);
+}
+
+TEST_F(SealedDeletionTest, AClientIsToldOfNoMessageInAnEmptyQueueWhileASourceHasNoLeader) {
+  kill(1);
+  for (const MemberId member : {2U, 3U}) give_up(member, 1, true);
+  pass(50);
+  amqp::QueueDelete deletion;
+  deletion.queue = "target";
+  const auto answer = ask(client_on(2), deletion);
+  EXPECT_EQ(answer.frame.as<amqp::QueueDeleteOk>().message_count, 0U);
+}
+
 TEST_F(SealedDeletionTest, AQueueWithoutALeaderDelaysNoDeletionOfAQueueThatItCannotReach) {
   queue_on(2, "unrelated");
   kill(1);
