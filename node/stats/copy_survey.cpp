@@ -20,7 +20,8 @@ constexpr std::size_t kCopiesAskedAtOnce = 128;
 /// Asks for one batch of queues after the other.
 class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
  public:
-  RunningSurvey(Node& node, CopySurvey survey) : node_(node), survey_(std::move(survey)) {}
+  RunningSurvey(Node& node, CopySurvey survey, Millis limit)
+      : node_(node), survey_(std::move(survey)), limit_(limit) {}
 
   void resume() {
     node_.loop().background_tasks().add(survey_.cause,
@@ -104,8 +105,8 @@ class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
   Node& node_;
   CopySurvey survey_;
   const std::weak_ptr<const void> life_{node_.app()->life()};
-  const Millis limit_{node_.settings().cluster.status_timeout_ms};
-  const Millis ask_until_{node_.loop().steady_ms() + limit_};
+  const Millis limit_;  ///< for each question to the members
+  const Millis ask_until_{node_.loop().steady_ms() + node_.settings().cluster.status_timeout_ms};
   std::size_t next_{0}, batch_end_{0};
   struct Found {
     std::uint64_t applied{0};
@@ -117,7 +118,9 @@ class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
 }  // namespace
 
 void survey_copies(Node& node, CopySurvey survey) {
-  std::make_shared<RunningSurvey>(node, std::move(survey))->resume();
+  std::make_shared<RunningSurvey>(node, std::move(survey),
+                                  node.settings().cluster.status_timeout_ms)
+      ->resume();
 }
 
 void estimate_queue(Node& node, metadata::QueueUid uid,
@@ -128,7 +131,10 @@ void estimate_queue(Node& node, metadata::QueueUid uid,
     *found = estimate;
     return true;
   };
-  survey_copies(node, {"estimate", {uid}, {}, keep, [found, done](const auto&) { done(*found); }});
+  CopySurvey survey{"estimate", {uid}, {}, keep, [found, done](const auto&) { done(*found); }};
+  // A frozen member is not suspected at once, and must not hold up a client.
+  const Millis limit = node.settings().cluster.status_timeout_ms / 8;
+  std::make_shared<RunningSurvey>(node, std::move(survey), limit)->resume();
 }
 
 bool is_within_reach(const App& app, const metadata::MemberDef& member,

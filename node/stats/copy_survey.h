@@ -28,7 +28,8 @@ struct CopySurvey {
 /// copies are read, so that many queues do not prolong the survey. Requires: the app runs.
 void survey_copies(Node& node, CopySurvey survey);
 
-/// Surveys one queue, for the answers to clients.
+/// Surveys one queue, for the answers to clients. It waits at most an eighth of
+/// `warren.status_timeout` for other members.
 void estimate_queue(Node& node, metadata::QueueUid uid,
                     const broker::ClusterView::OnEstimate& done);
 

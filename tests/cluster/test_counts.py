@@ -3,7 +3,7 @@
 import json
 import urllib.request
 
-from harness import case, check, eq, shows, until
+from harness import case, check, eq, shows, until, within
 from large_bodies import amqp10_wire
 from test_amqp10_failover import amqp10
 from test_clients import ONE_COPY
@@ -99,6 +99,23 @@ def manage(bed, name, method, path):
     client.transfer(requests, amqp10_wire.message(value=None, properties={
         "message_id": "1", "subject": method, "reply_to": "$me", "to": path}), True)
     return client.receive(responses).value
+
+
+@case(4, ram=("n4",), **{**OURS, "conf": OURS["conf"] + "warren.status_timeout = 16000\n"})
+def test_a_declaration_does_not_wait_for_a_frozen_node(bed):
+    def declared_count():
+        return channel.queue_declare("q", durable=True, arguments=QUORUM).method.message_count
+
+    queue_at(bed, "n3", "q", 10, QUORUM)
+    bed.await_copies("n3")
+    await_applied(bed, "q", "n1", "n2", "n3")
+    channel = bed.channel("n1")
+    bed.power_off("n3", "n2")
+    eq(declared_count(), 10)
+    bed["n4"].pause()
+    with within(12, "the declaration, which must not wait for the status timeout"):
+        eq(declared_count(), 10)
+    bed["n4"].resume()
 
 
 @case(4, ram=("n4",), **OURS)

@@ -40,10 +40,13 @@ std::uint64_t NodeEnv::used_elsewhere(std::string_view kind, std::string_view na
 void NodeEnv::estimate_queue(std::uint64_t uid, const OnEstimate& done) {
   const auto& estimate = core_.links().identity.estimate_queue;
   if (!estimate) return done({});
-  estimate(uid, [this, life = core_.life(), done](const broker::QueueEstimate& counts) {
-    if (life.expired() || core_.is_down()) return;
-    done(counts);
-    want_turn();
+  if (!estimates_.add(uid, done)) return;
+  estimate(uid, [this, life = core_.life(), uid](const broker::QueueEstimate& counts) {
+    if (life.expired()) return;
+    in_slices("estimate", [this, answer_next = estimates_.end(uid, counts)] {
+      want_turn();
+      return answer_next();
+    });
   });
 }
 

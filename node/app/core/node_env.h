@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/scheduler.h"
+#include "node/app/core/pending_estimates.h"
 #include "node/broker/broker.h"
 
 namespace warren::server {
@@ -47,6 +48,7 @@ class NodeEnv final : public broker::BrokerEnv {
  private:
   NodeCore& core_;
   Scheduler& loop_;
+  PendingEstimates estimates_;
 };
 
 }  // namespace warren::server

@@ -296,7 +296,8 @@ const std::vector<OptionSpec>& warren_options() {
        .min = 50,
        .max = 60000,
        .unit = "ms",
-       .doc = "How long a listing waits for other nodes; the rows of those that do not answer are marked stale."},
+       .doc = "How long a listing waits for other nodes; the rows of those that do not answer are marked stale. "
+              "A client that declares or deletes a queue without a leader waits at most an eighth of this time for the estimate."},
       {.key = "warren.on_leader_elected",
        .doc = "Command (for `sh -c`) that is run when this node becomes the leader of the cluster's metadata; it gets "
               "WARREN_NODE, WARREN_CLUSTER_NAME, WARREN_TERM and WARREN_EVENT, and none of the node's variables that "
