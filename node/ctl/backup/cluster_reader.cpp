@@ -76,7 +76,7 @@ Result<> ClusterReader::run(const std::string& id, const ClusterCatalogue& catal
                              count_text(expected_messages_, "message")));
   if (auto done = read_pending(); !done) return done;
   // Queues, bindings and shovels that were made meanwhile may have taken messages.
-  const auto later = link_.catalogue();
+  const auto later = read_catalogue(link_);
   if (!later) return later.error();
   auto last = definitions();
   if (!last) return last.error();

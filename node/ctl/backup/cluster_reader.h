@@ -10,7 +10,7 @@
 #include "node/backup/backup_file.h"
 #include "node/backup/read_order.h"
 #include "node/backup/selection.h"
-#include "node/ctl/backup/cluster_link.h"
+#include "node/ctl/backup/cluster_catalogue.h"
 #include "node/ctl/backup/progress.h"
 
 namespace warren::ctl {

@@ -48,7 +48,7 @@ int create_from_cluster(Context& context, const Invocation& invocation,
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   Progress progress(context.world, invocation);
   ClusterLink link(context, invocation, progress);
-  const auto catalogue = link.catalogue();
+  const auto catalogue = read_catalogue(link);
   if (!catalogue) return backup_error(context, invocation, catalogue.error());
   const std::string id = backup::new_backup_id();
   json::object audit = audit_fields(invocation, id);

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "node/backup/saved_queue.h"
-#include "node/ctl/backup/cluster_link.h"
+#include "node/ctl/backup/cluster_catalogue.h"
 
 namespace warren::ctl {
 

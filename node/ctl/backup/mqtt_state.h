@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "node/ctl/backup/cluster_link.h"
+#include "node/ctl/backup/cluster_catalogue.h"
 
 namespace warren::ctl {
 

@@ -140,7 +140,7 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   });
   // Every release must compute the same key and sources, so that it can finish another's restore.
   key_ = fmt::format("{:016x}", fnv1a_64(identity));
-  const auto catalogue = link_.catalogue(key_);
+  const auto catalogue = read_catalogue(link_, key_);
   if (!catalogue) return catalogue.error();
   if (auto able = check_can_restore(catalogue->facts); !able) return able;
   run_ = backup::text_field(catalogue->facts, "run");
@@ -377,7 +377,7 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
                                         utc_text(summary_.header.began_ms), context_.node));
   progress_.note("Importing the definitions ...");
   if (const auto imported = import(plan_.definitions, false); !imported) return imported.error();
-  const auto catalogue = link_.catalogue();
+  const auto catalogue = read_catalogue(link_);
   if (!catalogue) return catalogue.error();
   if (auto found = find_targets(*catalogue); !found) return found;
   if (auto loaded = load_messages(file, frames); !loaded) return loaded;

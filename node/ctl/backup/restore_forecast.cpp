@@ -112,13 +112,9 @@ Result<RestoreForecast::Readings> RestoreForecast::read_queues(
     if (names.empty()) continue;
     json::object args{{"vhost", vhost}};
     args["names"] = std::move(names);
-    json::array rows;
-    for (Patience waiting = link_.patience();; rows.clear()) {
-      const auto listed = link_.try_call("list_queues", args, &rows);
-      if (listed) break;
-      if (!waiting.retry(listed.error())) return listed.error();
-    }
-    for (const json::value& row : rows)
+    const auto rows = link_.list("list_queues", args);
+    if (!rows) return rows.error();
+    for (const json::value& row : *rows)
       if (value_in(row, "messages").is_number() && backup::text_field(row, "state") != "down" &&
           backup::text_field(row, "counts").empty())
         readings[{vhost, backup::text_field(row, "name")}] = {number_in(row, "messages"),

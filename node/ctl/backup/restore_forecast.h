@@ -12,7 +12,7 @@
 #include "node/backup/backup_file.h"
 #include "node/backup/departure_count.h"
 #include "node/backup/files.h"
-#include "node/ctl/backup/cluster_link.h"
+#include "node/ctl/backup/cluster_catalogue.h"
 
 namespace warren::ctl {
 

@@ -158,6 +158,10 @@ Outcome ask_method(Context& context, const Invocation& invocation, const std::st
         if (on_row) on_row(std::move(row));
       },
       timeout_of(invocation));
+  return print_answer(context, invocation, std::move(result));
+}
+
+Outcome print_answer(Context& context, const Invocation& invocation, Result<json::value> result) {
   if (!result) {
     if (!app_objects(result.error())) print_own_banner(context, invocation);
     return {print_error(context, invocation, result.error()), {}};

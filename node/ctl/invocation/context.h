@@ -134,6 +134,8 @@ Outcome ask(Context& context, const Invocation& invocation, json::object args,
             const transport::ControlClient::OnRow& on_row = {});
 Outcome ask_method(Context& context, const Invocation& invocation, const std::string& method,
                    json::object args, const transport::ControlClient::OnRow& on_row = {});
+/// The second half of ask_method, for a caller that has made the call itself.
+Outcome print_answer(Context& context, const Invocation& invocation, Result<json::value> result);
 
 /// The whole of an ordinary command: connect, ask, print rows or messages.
 int run_plain(Context& context, const Invocation& invocation, json::object args);

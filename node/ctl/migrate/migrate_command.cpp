@@ -11,7 +11,7 @@
 #include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "base/uri.h"
-#include "node/ctl/backup/cluster_link.h"
+#include "node/ctl/jobs/cluster_link.h"
 #include "node/ctl/migrate/migrate_output.h"
 #include "node/ctl/runners/show.h"
 
@@ -157,26 +157,23 @@ Result<void> add_stream_names(const Invocation& invocation, json::object& args) 
 
 /// Returns the status when the migration has ended, or has been held up for some seconds.
 Result<json::value> await_migration(Context& context, const Invocation& invocation) {
-  constexpr long kLookMs = 200;
   constexpr Millis kHeldUpMs = 12'000;
   Progress progress(context.world, invocation);
   ClusterLink link(context, invocation, progress);
-  (void)link.catalogue();  // learns the members to fall back on
   std::int64_t least_left = INT64_MAX;
-  for (Millis advanced_at = 0;; context.world.sleep_ms(kLookMs)) {
-    auto status = link.call("migrate_status", {});
-    if (!status || has_migration_ended(*status)) return status;
-    const std::int64_t left = integer_in(*status, "left");
-    const bool is_held = !array_in(*status, "obstacles").empty();
+  Millis advanced_at = 0;
+  const auto judge = [&](const json::value& status, bool is_late) -> std::optional<std::string> {
+    if (is_late || has_migration_ended(status)) return std::nullopt;
+    const std::int64_t left = integer_in(status, "left");
+    const bool is_held = !array_in(status, "obstacles").empty();
     if (!is_held || left < least_left) advanced_at = progress.elapsed_ms();
-    if (is_held && (flag_in(*status, "checked") || !text_at(*status, "error").empty()))
+    if (is_held && (flag_in(status, "checked") || !text_at(status, "error").empty()))
       least_left = std::min(least_left, left);
-    const Millis limit = timeout_of(invocation);
-    if ((limit != 0 && progress.elapsed_ms() > limit) ||
-        (!invocation.flag("force") && progress.elapsed_ms() - advanced_at > kHeldUpMs))
-      return status;
-    if (progress.due()) progress.note(migration_totals(*status));
-  }
+    if (!invocation.flag("force") && progress.elapsed_ms() - advanced_at > kHeldUpMs)
+      return std::nullopt;
+    return migration_totals(status);
+  };
+  return link.watch({.method = "migrate_status", .judge = judge});
 }
 
 /// A return that waits only for its clients is a success.

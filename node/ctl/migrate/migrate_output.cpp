@@ -7,7 +7,7 @@
 
 #include "base/plumbing/json_reader.h"
 #include "base/text.h"
-#include "node/ctl/backup/progress.h"
+#include "node/ctl/jobs/progress.h"
 #include "node/ctl/output/format.h"
 #include "node/ctl/runners/show.h"
 

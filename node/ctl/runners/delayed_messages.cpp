@@ -6,7 +6,7 @@
 
 #include "base/plumbing/json_reader.h"
 #include "base/text.h"
-#include "node/ctl/invocation/context.h"
+#include "node/ctl/jobs/progress.h"
 #include "node/ctl/output/format.h"
 #include "node/ctl/runners/show.h"
 
@@ -45,16 +45,11 @@ int run_change_delayed(Context& context, const Invocation& invocation) {
         context, invocation,
         "Error: give either --all or message ids, which list_delayed_messages shows");
   if (const int code = connect(context, invocation); code != kExitOk) return code;
-  const bool quiet = invocation.globals.quiet || invocation.globals.silent;
-  constexpr int kReportsPerLine = 4;  // the node reports twice a second
-  int reports = 0;
+  Progress progress(context.world, invocation);
   const Outcome outcome =
       ask(context, invocation, call_args(invocation), [&](const json::object& row) {
-        if (quiet || ++reports % kReportsPerLine != 0) return;
-        context.world.err << (integer_in(row, "total") == 0
-                                  ? "Waiting for the leader of the exchange"
-                                  : delayed_figures(row))
-                          << " ...\n";
+        progress.report(integer_in(row, "total") == 0 ? "Waiting for the leader of the exchange ..."
+                                                      : delayed_figures(row) + " ...");
       });
   if (outcome.exit != kExitOk) return outcome.exit;
   const json::value& report = outcome.result;

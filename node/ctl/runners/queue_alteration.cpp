@@ -11,7 +11,7 @@
 #include "base/json_text.h"
 #include "base/plumbing/json_reader.h"
 #include "base/text.h"
-#include "node/ctl/invocation/context.h"
+#include "node/ctl/jobs/cluster_link.h"
 #include "node/ctl/runners/show.h"
 
 namespace warren::ctl {
@@ -133,8 +133,10 @@ class AlterationOutput {
 
 int alter_in_batches(Context& context, const Invocation& invocation, json::object args) {
   AlterationOutput output(context, invocation);
+  Progress progress(context.world, invocation);
+  ClusterLink link(context, invocation, progress);
   while (true) {
-    const Outcome outcome = ask(context, invocation, args);
+    const Outcome outcome = link.ask("alter_queue", args);
     if (outcome.exit != kExitOk) {
       if (!output.empty()) output.finish(false);
       return outcome.exit;

@@ -3,13 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 #include <ostream>
 #include <utility>
 
 #include "base/plumbing/json_reader.h"
 #include "node/ctl/invocation/row_printer.h"
 #include "node/ctl/invocation/time_argument.h"
+#include "node/ctl/jobs/cluster_link.h"
 #include "node/ctl/output/format.h"
 #include "node/ctl/runners/show.h"
 #include "node/message/search_tally.h"
@@ -19,31 +19,11 @@ namespace {
 
 constexpr std::int64_t kMessagesPerCall = 1'000;
 
-/// Prints a line to the standard error every two seconds, unless the tool is to be quiet.
-class ProgressLines {
- public:
-  ProgressLines(Context& context, const Invocation& invocation)
-      : err_(context.world.err), is_quiet_(invocation.globals.quiet || invocation.globals.silent) {}
-
-  void report(const std::string& line) {
-    const auto now = std::chrono::steady_clock::now();
-    if (is_quiet_ || now - last_ < std::chrono::seconds(2)) return;
-    last_ = now;
-    err_ << line << " ...\n";
-  }
-
- private:
-  std::ostream& err_;
-  const bool is_quiet_;
-  std::chrono::steady_clock::time_point last_{std::chrono::steady_clock::now()};
-};
-
 /// Asks the queue's leader for one portion after the other, up to the message that was the newest
 /// at the first call.
 class QueueSearch {
  public:
-  QueueSearch(Context& context, const Invocation& invocation, json::object args)
-      : context_(context), invocation_(invocation), args_(std::move(args)) {}
+  QueueSearch(ClusterLink& link, json::object args) : link_(link), args_(std::move(args)) {}
 
   bool has_ended() const { return has_ended_; }
   std::string next() const { return text_at(args_, "from"); }
@@ -52,9 +32,9 @@ class QueueSearch {
   }
 
   /// Returns the exit code.
-  int ask_portion(std::int64_t rows, const transport::ControlClient::OnRow& on_row) {
-    args_["limit"] = std::min(rows, kMessagesPerCall);
-    const Outcome outcome = ask_method(context_, invocation_, "search_messages", args_, on_row);
+  int ask_portion(std::int64_t most, json::array& rows) {
+    args_["limit"] = std::min(most, kMessagesPerCall);
+    const Outcome outcome = link_.ask("search_messages", args_, &rows);
     if (outcome.exit != kExitOk) return outcome.exit;
     tally_.add(outcome.result.as_object());
     args_["from"] = text_at(outcome.result, "next");
@@ -63,9 +43,9 @@ class QueueSearch {
     return kExitOk;
   }
 
-  void warn_of_unread() const {
+  void warn_of_unread(std::ostream& err) const {
     for (const auto& [reason, count] : tally_.unread)
-      context_.world.err << fmt::format(
+      err << fmt::format(
           "Warning: {} of the messages could not be read in full, because {}\n", plain_text(count),
           reason == "too_large" ? "they are larger than 64 MiB when unpacked"
           : reason == "damaged" ? "their compressed bodies are damaged"
@@ -73,8 +53,7 @@ class QueueSearch {
   }
 
  private:
-  Context& context_;
-  const Invocation& invocation_;
+  ClusterLink& link_;
   json::object args_;
   SearchTally tally_;
   bool has_ended_{false};
@@ -83,8 +62,8 @@ class QueueSearch {
 /// Moves portions of messages, and adds up the results.
 class MessageMover {
  public:
-  MessageMover(Context& context, const Invocation& invocation)
-      : context_(context), invocation_(invocation), progress_(context, invocation) {}
+  MessageMover(ClusterLink& link, Progress& progress, const Invocation& invocation)
+      : link_(link), progress_(progress), invocation_(invocation) {}
 
   /// `choice` has the method's argument `all` or `ids`. Returns the exit code.
   int move(json::object choice) {
@@ -92,11 +71,11 @@ class MessageMover {
     choice["vhost"] = invocation_.globals.vhost;
     choice["refuse_drops"] = !invocation_.flag("allow_drops");
     for (bool has_more = true; has_more;) {
-      const Outcome outcome = ask(context_, invocation_, choice);
+      const Outcome outcome = link_.ask("move_messages", choice);
       if (outcome.exit != kExitOk) return outcome.exit;
       moved_ += integer_in(outcome.result, "moved");
       missing_ += integer_in(outcome.result, "missing");
-      is_uncertain_ |= flag_in(outcome.result, "uncertain");
+      is_uncertain_ |= flag_in(outcome.result, "uncertain") || link_.was_repeated();
       has_more = text_at(outcome.result, "more") == "true";
       for (const char* key : {"from", "until"}) choice[key] = integer_in(outcome.result, key);
       if (json::value* ids = choice.if_contains("ids")) {
@@ -104,28 +83,27 @@ class MessageMover {
         left.erase(left.begin(),
                    left.begin() + std::min(integer_in(outcome.result, "at"), std::ssize(left)));
       }
-      progress_.report(figures());
+      progress_.report(figures() + " ...");
     }
     return kExitOk;
   }
 
-  int move_matches() {
-    QueueSearch search(context_, invocation_,
-                       {{"vhost", invocation_.globals.vhost},
-                        {"name", invocation_.text("name")},
-                        {"text", invocation_.text("text")},
-                        {"truncate", 0}});
+  int move_matches(std::ostream& err) {
+    QueueSearch search(link_, {{"vhost", invocation_.globals.vhost},
+                               {"name", invocation_.text("name")},
+                               {"text", invocation_.text("text")},
+                               {"truncate", 0}});
     while (!search.has_ended()) {
-      json::array ids;
-      int code = search.ask_portion(
-          kMessagesPerCall, [&ids](const json::object& row) { ids.push_back(row.at("id")); });
+      json::array rows, ids;
+      int code = search.ask_portion(kMessagesPerCall, rows);
+      for (const json::value& row : rows) ids.push_back(row.at("id"));
       // An empty portion is passed on too, so that a missing target is reported at once.
       if (code == kExitOk && (!ids.empty() || !std::exchange(has_checked_target_, true)))
         code = move({{"ids", std::move(ids)}});
       if (code != kExitOk) return code;
-      progress_.report(search.progress() + "; " + figures());
+      progress_.report(search.progress() + "; " + figures() + " ...");
     }
-    search.warn_of_unread();
+    search.warn_of_unread(err);
     return kExitOk;
   }
 
@@ -143,9 +121,9 @@ class MessageMover {
   bool has_missed() const { return missing_ != 0; }
 
  private:
-  Context& context_;
+  ClusterLink& link_;
+  Progress& progress_;
   const Invocation& invocation_;
-  ProgressLines progress_;
   std::int64_t moved_{0}, missing_{0};
   bool has_checked_target_{false}, is_uncertain_{false};
 };
@@ -162,17 +140,19 @@ int run_list_messages(Context& context, const Invocation& invocation) {
   if (code == kExitOk) code = connect(context, invocation);
   if (code != kExitOk) return code;
   const RowPrinter printer(context, invocation);
-  QueueSearch search(context, invocation, std::move(args));
-  ProgressLines progress(context, invocation);
+  Progress progress(context.world, invocation);
+  ClusterLink link(context, invocation, progress);
+  QueueSearch search(link, std::move(args));
   while (code == kExitOk && rows_left > 0 && !search.has_ended()) {
-    code = search.ask_portion(rows_left, [&](const json::object& row) {
-      --rows_left;
-      printer.row(row);
-    });
-    progress.report(search.progress());
+    json::array rows;
+    code = search.ask_portion(rows_left, rows);
+    if (code != kExitOk) break;
+    rows_left -= std::ssize(rows);
+    for (const json::value& row : rows) printer.row(row.as_object());
+    progress.report(search.progress() + " ...");
   }
   if (code == kExitOk) printer.end();
-  search.warn_of_unread();
+  search.warn_of_unread(context.world.err);
   if (!search.next().empty() && !invocation.globals.silent && !invocation.machine())
     context.world.err << "More messages may follow; continue with --from " << search.next() << "\n";
   return code;
@@ -190,8 +170,12 @@ int run_move_messages(Context& context, const Invocation& invocation) {
   if (invocation.text("target").empty())
     return usage_error(context, invocation, "Error: the name of the target queue is empty");
   if (const int code = connect(context, invocation); code != kExitOk) return code;
-  MessageMover mover(context, invocation);
-  int code = by_text ? mover.move_matches() : ids.empty() ? mover.move({{"all", true}}) : kExitOk;
+  Progress progress(context.world, invocation);
+  ClusterLink link(context, invocation, progress);
+  MessageMover mover(link, progress, invocation);
+  int code = by_text       ? mover.move_matches(context.world.err)
+             : ids.empty() ? mover.move({{"all", true}})
+                           : kExitOk;
   for (std::int64_t at = 0; code == kExitOk && at < std::ssize(ids); at += kMessagesPerCall) {
     const std::int64_t end = std::min(at + kMessagesPerCall, std::ssize(ids));
     code = mover.move({{"ids", json::array(ids.begin() + at, ids.begin() + end)}});

@@ -6,7 +6,7 @@
 
 #include "base/json_text.h"
 #include "base/plumbing/json_reader.h"
-#include "node/ctl/invocation/context.h"
+#include "node/ctl/jobs/progress.h"
 #include "node/ctl/runners/show.h"
 
 namespace warren::ctl {
@@ -45,12 +45,9 @@ int run_send_back(Context& context, const Invocation& invocation) {
   json::object args = call_args(invocation);
   if (invocation.flag("all")) args.erase("ids");
   const bool dry_run = invocation.flag("dry_run");
-  const bool quiet = invocation.globals.quiet || invocation.globals.silent;
-  constexpr int kReportsPerLine = 4;  // the node reports twice a second
-  int reports = 0;
+  Progress progress(context.world, invocation);
   const Outcome outcome = ask(context, invocation, std::move(args), [&](const json::object& row) {
-    if (!quiet && ++reports % kReportsPerLine == 0)
-      context.world.err << send_back_figures(row, dry_run) + " ...\n";
+    progress.report(send_back_figures(row, dry_run) + " ...");
   });
   if (outcome.exit != kExitOk) return outcome.exit;
   if (!print_formatted(context, invocation, outcome.result))

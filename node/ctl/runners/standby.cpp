@@ -10,10 +10,11 @@
 #include <fstream>
 #include <istream>
 #include <ostream>
+#include <utility>
 
 #include "base/plumbing/json_reader.h"
 #include "base/text.h"
-#include "node/ctl/invocation/context.h"
+#include "node/ctl/jobs/cluster_link.h"
 #include "node/ctl/runners/show.h"
 
 namespace warren::ctl {
@@ -222,38 +223,37 @@ Result<std::string> read_standby_credential(Context& context, const std::string&
   return text;
 }
 
-/// All times are those of the standby's clock.
-Outcome await_standby(Context& context, const Invocation& invocation, Millis limit) {
-  constexpr long kLookMs = 100;
-  constexpr std::int64_t kProgressEveryMs = 5000;
-  const json::value* max_lag = invocation.args.if_contains("max_lag");
-  std::int64_t began = 0, told = 0;
-  for (;; context.world.sleep_ms(kLookMs)) {
-    Outcome status = ask_method(context, invocation, "standby_status", {});
-    if (status.exit != kExitOk) return status;
-    const auto failed = [&](Errc code, std::string text) {
-      return Outcome{print_error(context, invocation, make_error(code, std::move(text))), {}};
-    };
-    if (const std::string role = text_at(status.result, "role"); role != "standby")
-      return failed(Errc::conflict, "this cluster is not a standby; its role is " + role);
-    const std::int64_t now = integer_in(status.result, "now_ms");
-    if (began == 0) began = told = now;
-    const json::value* lag = member_in(status.result, "lag_seconds");
-    if (max_lag == nullptr ? integer_in(status.result, "equal_until_ms") > began
-                           : lag != nullptr && lag->is_number() &&
-                                 lag->to_number<double>() <= max_lag->to_number<double>())
-      return status;
-    const std::string problem = text_at(status.result, "error");
-    const std::string state =
-        fmt::format("link: {}; lag: {}{}", text_at(status.result, "link"),
-                    standby_lag_text(status.result), problem.empty() ? "" : "; " + problem);
-    if (limit != 0 && now - began >= limit)
-      return failed(Errc::timeout, "the standby has not caught up (" + state + ")");
-    if (now - told < kProgressEveryMs || invocation.globals.quiet || invocation.globals.silent)
-      continue;
-    told = now;
-    context.world.err << "Waiting; " << state << "\n";
-  }
+/// `began` is the time of the first status, by the standby's clock.
+Watch::Step judge_standby(const json::value& status, const json::value* max_lag, std::int64_t began,
+                          bool is_late) {
+  if (const std::string role = text_at(status, "role"); role != "standby")
+    return make_error(Errc::conflict, "this cluster is not a standby; its role is " + role);
+  const json::value* lag = member_in(status, "lag_seconds");
+  if (max_lag == nullptr ? integer_in(status, "equal_until_ms") > began
+                         : lag != nullptr && lag->is_number() &&
+                               lag->to_number<double>() <= max_lag->to_number<double>())
+    return std::optional<std::string>();
+  const std::string problem = text_at(status, "error");
+  const std::string state =
+      fmt::format("link: {}; lag: {}{}", text_at(status, "link"), standby_lag_text(status),
+                  problem.empty() ? "" : "; " + problem);
+  if (is_late) return make_error(Errc::timeout, "the standby has not caught up (" + state + ")");
+  return std::optional("Waiting; " + state);
+}
+
+Outcome await_standby(Context& context, const Invocation& invocation) {
+  Progress progress(context.world, invocation);
+  ClusterLink link(context, invocation, progress);
+  std::string clock_of;
+  std::int64_t began = 0;
+  const auto judge = [&](const json::value& status, bool is_late) {
+    // The clocks of two nodes may differ.
+    if (std::exchange(clock_of, link.answered_by()) != link.answered_by())
+      began = integer_in(status, "now_ms");
+    return judge_standby(status, invocation.args.if_contains("max_lag"), began, is_late);
+  };
+  return print_answer(context, invocation,
+                      link.watch({.method = "standby_status", .pause_ms = 100, .judge = judge}));
 }
 
 std::string standby_usage_problem(const StandbyAction& action, const Invocation& invocation) {
@@ -296,7 +296,7 @@ int run_standby(Context& context, const Invocation& invocation) {
   if (name == "wait") calls.globals.timeout_s = kCallSeconds;
   if (const int failed = connect(context, calls); failed != kExitOk) return failed;
   const Outcome outcome = name == "wait"
-                              ? await_standby(context, calls, timeout_of(invocation))
+                              ? await_standby(context, invocation)
                               : ask_method(context, calls, "standby_" + name, std::move(args));
   if (outcome.exit == kExitOk && !print_formatted(context, invocation, outcome.result))
     action->show(context.world.out, outcome.result);
