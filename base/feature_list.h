@@ -13,6 +13,8 @@
 #define WARREN_FEATURES(FLAG)                                                                  \
   FLAG(fair_delivery_limit, stable,                                                            \
        "only its own failures bring a message to the delivery limit, also in a classic queue") \
+  FLAG(hash_inputs, stable,                                                                    \
+       "a new hash exchange hashes binary ids, and may hash a header as RabbitMQ 3.10 does")   \
   FLAG(lasting_transfers, stable,                                                              \
        "a deleted queue still sends what it owes, and a stream stores each dead letter once")  \
   FLAG(logouts, stable, "a login cookie ends on all nodes when its user logs out")             \

@@ -106,11 +106,15 @@ void write(const ExchangeDef& from, pb::Exchange& to) {
   to.set_internal(from.internal);
   to.set_arguments(from.arguments.encode());
   to.set_user(from.user);
-  to.set_hashes_like_rabbitmq(from.hash_algorithm == HashAlgorithm::rabbitmq);
+  to.set_hashes_like_rabbitmq(from.hash_algorithm != HashAlgorithm::warren);
+  to.set_hashes_header_types(from.hash_algorithm == HashAlgorithm::rabbitmq_3_10);
+  to.set_hashes_native_ids(from.hashes_native_ids);
 }
 
 bool read(const pb::Exchange& from, ExchangeDef& to) {
   to.hash_algorithm = from.hashes_like_rabbitmq() ? HashAlgorithm::rabbitmq : HashAlgorithm::warren;
+  if (from.hashes_header_types()) to.hash_algorithm = HashAlgorithm::rabbitmq_3_10;
+  to.hashes_native_ids = from.hashes_native_ids();
   to.vhost = from.vhost();
   to.name = from.name();
   to.type = from.type();

@@ -56,7 +56,7 @@ struct TopicPermissionDef {
 };
 
 /// How a hash exchange chooses a queue. Releases before 0.8.0 had only the first algorithm.
-enum class HashAlgorithm : std::uint8_t { warren, rabbitmq };
+enum class HashAlgorithm : std::uint8_t { warren, rabbitmq, rabbitmq_3_10 };
 
 struct ExchangeDef {
   std::string vhost, name;
@@ -67,6 +67,8 @@ struct ExchangeDef {
   FieldTable arguments;
   std::string user;  ///< who declared it
   HashAlgorithm hash_algorithm{HashAlgorithm::warren};
+  /// It hashes an id of MQTT or AMQP 1.0 as that was sent, and not its conversion to AMQP 0-9-1.
+  bool hashes_native_ids{false};
   bool operator==(const ExchangeDef&) const = default;
 };
 

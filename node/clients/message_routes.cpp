@@ -197,7 +197,7 @@ bool MessageWriter::look_for_targets(const Attempt& attempt) {
 
 MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::string_view key,
                                                std::span<const std::string_view> extra,
-                                               std::string_view headers, std::string_view props) {
+                                               std::string_view headers, RoutedProperties props) {
   Route route;
   if (exchange.empty() && key.starts_with(kReplyToPrefix)) {
     route.reply_token = key;

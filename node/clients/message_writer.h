@@ -246,7 +246,7 @@ class MessageWriter final {
   Result<void> resolve(std::string_view exchange, std::string_view key, std::string_view topic);
   Route make_route(std::string_view exchange, std::string_view key,
                    std::span<const std::string_view> extra, std::string_view headers,
-                   std::string_view props);
+                   RoutedProperties props);
   Result<void> route_by_properties(std::string_view props);
   Route route_of(const KeptPublish& kept, bool is_stored = false);
   bool look_for_targets(const Attempt& attempt);

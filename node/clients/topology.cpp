@@ -4,7 +4,9 @@
 
 #include <utility>
 
+#include "base/feature_list.h"
 #include "base/plumbing/probe.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/remainder.h"
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
@@ -155,6 +157,8 @@ void Topology::declare_exchange(const metadata::ExchangeDef& def, const Done<boo
   if (*exists) return done(false);
   metadata::DeclareExchange declare{def};
   declare.def.hash_algorithm = routing::new_hash_algorithm(def);
+  declare.def.hashes_native_ids =
+      metadata::hashes_an_id(def) && caller_.broker().catalogue().has_flag(Feature::hash_inputs);
   apply(declare, operation, as_made(done), again);
 }
 

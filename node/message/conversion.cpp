@@ -76,9 +76,14 @@ NativeIdentity native_identity(const NativeSection& native,
   return identity == nullptr ? NativeIdentity() : identity(native.bytes, is_compared);
 }
 
+NativeId native_id(const NativeSection& native, IdProperty property) {
+  const auto find_id = converter_of(native.format).id;
+  return find_id == nullptr ? NativeId() : find_id(native.bytes, property);
+}
+
 RoutingProperties::RoutingProperties(std::string_view stored, std::string_view headers,
                                      const std::optional<NativeSection>& native)
-    : props_(stored), headers_(headers) {
+    : props_(stored), headers_(headers), native_(native) {
   if (!native) return;
   converted_ = amqp::encode_properties(merged_properties(stored, native));
   if (amqp::PropertiesScan scan; amqp::scan_properties(converted_, scan)) {

@@ -10,6 +10,7 @@
 #include "node/message/group_by.h"
 #include "node/message/message.h"
 #include "node/message/properties.h"
+#include "node/message/routed_properties.h"
 
 namespace warren::broker {
 
@@ -34,6 +35,7 @@ struct NativeConverter {
                                 std::string& scratch){nullptr};
   NativeIdentity (*identity)(std::string_view section,
                              const NativeIdentity::IsCompared& is_compared){nullptr};
+  NativeId (*id)(std::string_view section, IdProperty property){nullptr};
 };
 
 /// Sets the converter of a format for the whole process. Requires: no other thread converts.
@@ -56,6 +58,8 @@ std::string_view native_group_key(const NativeSection& native, const GroupBy& by
 NativeIdentity native_identity(const NativeSection& native,
                                const NativeIdentity::IsCompared& is_compared);
 
+NativeId native_id(const NativeSection& native, IdProperty property);
+
 /// The properties by which exchanges route a message. Without a native section, these are the
 /// given views and nothing is copied.
 class RoutingProperties {
@@ -66,12 +70,13 @@ class RoutingProperties {
   RoutingProperties(const RoutingProperties&) = delete;
   RoutingProperties& operator=(const RoutingProperties&) = delete;
 
-  std::string_view props() const { return props_; }
+  RoutedProperties props() const { return {props_, native_ ? &*native_ : nullptr}; }
   std::string_view headers() const { return headers_; }
 
  private:
   std::string converted_;
   std::string_view props_, headers_;
+  std::optional<NativeSection> native_;
 };
 
 inline std::optional<NativeSection> native_of(const MessageView& message) {

@@ -43,6 +43,12 @@ class Admission {
   }
 
   Result<void> operator()(const metadata::DeclareExchange& declare) const {
+    const bool needs_flag = declare.def.hashes_native_ids ||
+                            declare.def.hash_algorithm == metadata::HashAlgorithm::rabbitmq_3_10;
+    if (needs_flag && !catalogue_.has_flag(Feature::hash_inputs))
+      return make_error(Errc::invalid_argument,
+                        fmt::format("the hash of exchange '{}' needs the feature flag hash_inputs",
+                                    declare.def.name));
     return check_size("arguments of exchange", declare.def.name, declare.def.arguments);
   }
 

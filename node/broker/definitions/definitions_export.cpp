@@ -284,6 +284,7 @@ std::optional<json::object> DefinitionsExport::exchange(const metadata::Exchange
   out["internal"] = def.internal;
   if (is_hash_exchange(def))
     out[metadata::kHashAlgorithmField] = hash_algorithm_name(def.hash_algorithm);
+  if (hashes_an_id(def)) out[metadata::kNativeIdsField] = def.hashes_native_ids;
   out["arguments"] = table_to_json(def.arguments);
   put_exact_arguments(out, def.arguments);
   return out;

@@ -2,6 +2,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "base/feature_list.h"
 #include "base/json_text.h"
 #include "base/lenient_json.h"
 #include "base/plumbing/json_reader.h"
@@ -343,22 +344,31 @@ class Importer {
 
   Result<void> take_hash_algorithm(const Fields& fields, metadata::ExchangeDef& def) {
     if (!is_hash_exchange(def)) return {};
-    const auto usual = routing::new_hash_algorithm(def);
-    const bool is_named =
-        fields.find(metadata::kHashAlgorithmField) != nullptr || requested_hash_algorithm(def);
-    const bool keeps_former = !is_named && may_be_own_export(document_, "exchanges");
+    using enum metadata::HashAlgorithm;
+    const bool has_flag = work_.has_flag(Feature::hash_inputs);
+    const bool is_own = may_be_own_export(document_, "exchanges");
+    if (hashes_an_id(def))
+      WARREN_TAKE(def.hashes_native_ids,
+                  fields.boolean(metadata::kNativeIdsField, has_flag && !is_own));
+    const auto of_source = hashes_a_header(def) && hashes_header_types(document_) ? rabbitmq_3_10 : rabbitmq;
+    const auto requested = requested_hash_algorithm(def);
+    const auto implied = requested.value_or(is_own ? warren : has_flag ? of_source : rabbitmq);
     std::string name;
-    WARREN_TAKE(name, fields.text(metadata::kHashAlgorithmField,
-                                  hash_algorithm_name(keeps_former ? metadata::HashAlgorithm::warren
-                                                                   : usual)));
+    WARREN_TAKE(name, fields.text(metadata::kHashAlgorithmField, hash_algorithm_name(implied)));
     const auto algorithm = metadata::parse_hash_algorithm(name);
-    if (!algorithm) return fields.wrong("hash_algorithm must be rabbitmq or warren");
+    if (!algorithm) return fields.wrong("hash_algorithm must be rabbitmq-3.10, rabbitmq or warren");
     def.hash_algorithm = *algorithm;
+    const bool is_named = requested || fields.find(metadata::kHashAlgorithmField) != nullptr;
     if (is_named || !options_.left_out || options_.left_out->size() >= kWarnedObjectsMax) return {};
-    if (usual != *algorithm)
+    if (is_own)
       options_.left_out->push_back(fmt::format(
           "{} chooses queues as releases before 0.8.0 did; it chooses RabbitMQ's if it has "
-          "\"hash_algorithm\": \"rabbitmq\" when it is first imported",
+          "\"hash_algorithm\": \"{}\" when it is first imported",
+          fields.what(), hash_algorithm_name(of_source)));
+    else if (of_source != *algorithm)
+      options_.left_out->push_back(fmt::format(
+          "{} sends most values of its header to other queues than its source did; delete it, and "
+          "import it again when the feature flag hash_inputs is enabled",
           fields.what()));
     else if (ranks_bindings(def) && level_of_document(document_))
       options_.left_out->push_back(

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <string_view>
+#include <utility>
 
 #include "base/plumbing/json_reader.h"
 
@@ -36,21 +37,35 @@ const char* difference(CompatLevel source, CompatLevel own) {
   return "order priorities and count returns in another way";
 }
 
-}  // namespace
-
-std::optional<CompatLevel> level_of_document(const boost::json::object& document) {
+/// Returns the major and the minor version of the broker that has exported the document.
+std::optional<std::pair<unsigned, unsigned>> version_of_document(
+    const boost::json::object& document) {
   for (const char* key : {"rabbitmq_version", "rabbit_version"}) {
     const std::string_view version = text_view_in(document, key);
-    unsigned major = 0;
+    unsigned major = 0, minor = 0;
     const char* const end = version.data() + version.size();
     const auto [behind, error] = std::from_chars(version.data(), end, major);
     if (error != std::errc()) continue;
-    if (major < 4) return CompatLevel::v3_10;
-    unsigned minor = 0;
     if (behind != end) std::from_chars(behind + 1, end, minor);
-    return major == 4 && minor < 3 ? CompatLevel::v4_2 : CompatLevel::v4_3;
+    return std::pair(major, minor);
   }
   return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<CompatLevel> level_of_document(const boost::json::object& document) {
+  const auto version = version_of_document(document);
+  if (!version) return std::nullopt;
+  if (version->first < 4) return CompatLevel::v3_10;
+  return *version < std::pair(4U, 3U) ? CompatLevel::v4_2 : CompatLevel::v4_3;
+}
+
+bool hashes_header_types(const boost::json::object& document) {
+  const auto version = version_of_document(document);
+  const std::string_view product = text_view_in(document, "product_name");
+  return version && *version < std::pair(3U, 13U) && product != "Warren" &&
+         !document.contains("lavinmq_version");
 }
 
 ImportedLevel imported_level(const boost::json::object& document,

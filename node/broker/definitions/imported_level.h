@@ -26,6 +26,9 @@ ImportedLevel imported_level(const boost::json::object& document,
 /// The level of the broker that has exported the document; nothing if it names no version.
 std::optional<metadata::CompatLevel> level_of_document(const boost::json::object& document);
 
+/// Whether RabbitMQ before 3.13 has exported the document. It hashed a header with its type.
+bool hashes_header_types(const boost::json::object& document);
+
 /// Whether the document may be an export of a release that ignored the arguments for message
 /// groups. The export of one virtual host names no release, so it always may.
 bool predates_message_groups(const boost::json::object& document);

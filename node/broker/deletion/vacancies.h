@@ -20,7 +20,9 @@ namespace warren::broker {
 struct RoutedParts {
   std::string_view exchange, routing_key;
   std::span<const std::string_view> extra_keys;
-  std::string_view headers, properties, topic;
+  std::string_view headers;
+  RoutedProperties properties;
+  std::string_view topic;
 };
 
 /// Owner: the broker's thread.

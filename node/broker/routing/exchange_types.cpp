@@ -99,7 +99,7 @@ Result<void> validate_exchange(const metadata::ExchangeDef& def) {
   if (auto valid = validate_holding(def); !valid) return valid;
   if (metadata::is_hash_exchange(def) && !metadata::requested_hash_algorithm(def) &&
       def.arguments.find(metadata::kHashAlgorithmArgument) != nullptr)
-    return refused("Invalid argument, 'x-hash-algorithm' must be rabbitmq or warren");
+    return refused("Invalid argument, 'x-hash-algorithm' must be rabbitmq-3.10, rabbitmq or warren");
   return type == "x-consistent-hash" ? validate_hash(def) : Result<void>{};
 }
 
@@ -109,7 +109,7 @@ metadata::HashAlgorithm new_hash_algorithm(const metadata::ExchangeDef& def) {
 }
 
 bool same_routing(const metadata::ExchangeDef& a, const metadata::ExchangeDef& b) {
-  if (a.type != b.type || a.hash_algorithm != b.hash_algorithm) return false;
+  if (a.type != b.type || a.hash_algorithm != b.hash_algorithm || a.hashes_native_ids != b.hashes_native_ids) return false;
   for (const char* name : {"x-delayed-type", "hash-header", "hash-property", "x-max-hops",
                            "x-downstream-name", "x-downstream-vhost"}) {
     const FieldValue* x = a.arguments.find(name);

@@ -50,11 +50,15 @@ std::uint64_t HashRingMatcher::input_hash(const RouteInput& input) const {
   if (!hashed_.header.empty()) {
     amqp::RawPair pair;
     for (std::string_view pairs = input.headers; amqp::take_pair(pairs, pair);)
-      if (pair.name == hashed_.header) return of_header(pair);
+      if (pair.name == hashed_.header)
+        return hashed_.has_header_type ? of_typed_header(pair) : of_header(pair);
     return kOfAbsent;
   }
+  const NativeId id = hashed_.native_id_in(input);
+  if (const auto* bytes = std::get_if<std::string_view>(&id)) return of_text(*bytes);
+  if (const auto* number = std::get_if<std::uint64_t>(&id)) return *number;
   amqp::PropertiesScan scan;
-  if (!amqp::scan_properties(input.properties, scan)) return kOfAbsent;
+  if (!amqp::scan_properties(input.properties.encoded, scan)) return kOfAbsent;
   if (hashed_.property == "message_id")
     return scan.has(amqp::kFlagMessageId) ? of_text(scan.message_id) : kOfAbsent;
   if (hashed_.property == "correlation_id")

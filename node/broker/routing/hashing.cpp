@@ -1,5 +1,6 @@
 #include "node/broker/routing/hashing.h"
 
+#include "node/message/conversion.h"
 #include "node/message/properties.h"
 #include "node/broker/routing/header_fields.h"
 #include "node/broker/routing/rabbitmq_hash.h"
@@ -61,13 +62,21 @@ std::optional<std::uint64_t> hash_weight(std::string_view key) {
   return weight;
 }
 
-HashedPart::HashedPart(const metadata::ExchangeDef& def) {
+HashedPart::HashedPart(const metadata::ExchangeDef& def)
+    : is_native_id(def.hashes_native_ids),
+      has_header_type(def.hash_algorithm == metadata::HashAlgorithm::rabbitmq_3_10) {
   const auto text = [&](std::string_view name) {
     const FieldValue* value = def.arguments.find(name);
     return value == nullptr ? std::string{} : std::string(value->as_string().value_or(""));
   };
   header = text("hash-header");
   property = text("hash-property");
+}
+
+NativeId HashedPart::native_id_in(const RouteInput& input) const {
+  if (!is_native_id || input.properties.native == nullptr) return {};
+  return native_id(*input.properties.native,
+                   property == "message_id" ? IdProperty::message_id : IdProperty::correlation_id);
 }
 
 void ConsistentHashMatcher::rebuild(DestId dest, std::uint64_t name_hash) {
@@ -110,8 +119,11 @@ std::uint64_t ConsistentHashMatcher::input_hash(const RouteInput& input) const {
     return 0;
   }
   if (!hashed_.property.empty()) {
+    const NativeId id = hashed_.native_id_in(input);
+    if (const auto* bytes = std::get_if<std::string_view>(&id)) return stable_hash(*bytes);
+    if (const auto* number = std::get_if<std::uint64_t>(&id)) return stable_mix(*number);
     amqp::PropertiesScan scan;
-    if (!amqp::scan_properties(input.properties, scan)) return 0;
+    if (!amqp::scan_properties(input.properties.encoded, scan)) return 0;
     if (hashed_.property == "message_id") return stable_hash(scan.message_id);
     if (hashed_.property == "correlation_id") return stable_hash(scan.correlation_id);
     return stable_mix(scan.timestamp);
@@ -161,7 +173,7 @@ void ModulusHashMatcher::route(const RouteInput& input, Matches& out) {
   if (order_.empty())  // made when it is needed: many changes in a row cost one pass
     for (const auto& [dest, unused] : bindings_) order_.push_back(dest.second);
   if (order_.empty()) return;
-  const std::uint64_t hash = algorithm_ == metadata::HashAlgorithm::rabbitmq
+  const std::uint64_t hash = algorithm_ != metadata::HashAlgorithm::warren
                                  ? rabbitmq_hash::of_keys(input.key, input.extra_keys)
                                  : stable_hash(input.key);
   const std::size_t first = hash % order_.size();

@@ -19,8 +19,12 @@ std::uint64_t hash_distance(std::uint64_t hash);
 struct HashedPart {
   explicit HashedPart(const metadata::ExchangeDef& def);
   bool is_key() const { return header.empty() && property.empty(); }
+  /// Returns nothing if the exchange hashes the id in the terms of AMQP 0-9-1, or no id at all.
+  NativeId native_id_in(const RouteInput& input) const;
 
   std::string header, property;  ///< from the arguments hash-header and hash-property
+  bool is_native_id;
+  bool has_header_type;  ///< RabbitMQ hashed the type with the value until release 3.12
 };
 
 /// The algorithm `warren`; hash_ring.h has the other one.

@@ -35,7 +35,7 @@ struct RouteInput {
   std::string_view key;
   std::span<const std::string_view> extra_keys;
   std::string_view headers;     ///< encoded pairs
-  std::string_view properties;  ///< property bytes
+  RoutedProperties properties;
   std::string_view topic{};     ///< the MQTT topic, if the key does not determine it
 
   template <class Use>

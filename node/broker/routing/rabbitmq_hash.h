@@ -21,6 +21,8 @@ std::uint64_t of_text(std::string_view text);
 std::uint64_t of_keys(std::string_view first, std::span<const std::string_view> others);
 /// Arrays, tables and decimals get a stable hash that differs from RabbitMQ's.
 std::uint64_t of_header(const amqp::RawPair& header);
+/// Erlang's `phash2` of the pair of a header's type and value. Requires: the value is well-formed.
+std::uint64_t of_typed_header(const amqp::RawPair& header);
 
 /// Jump consistent hashing (Lamping and Veach) with the random numbers of Erlang's `exs1024`.
 /// Requires: 0 < buckets < 2^53.

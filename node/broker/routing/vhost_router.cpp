@@ -308,7 +308,7 @@ void VhostRouter::unbind(const metadata::BindingDef& def) {
 
 Routed VhostRouter::route(std::string_view exchange, std::string_view routing_key,
                           std::span<const std::string_view> extra_keys, std::string_view headers,
-                          std::vector<QueueUid>& out, std::string_view properties, Hold hold,
+                          std::vector<QueueUid>& out, RoutedProperties properties, Hold hold,
                           std::string_view topic, RouteCost* cost) {
   Tables& t = *t_;
   const DestId* start = t.exchange_names.find(exchange);

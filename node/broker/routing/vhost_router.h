@@ -4,6 +4,7 @@
 
 #include "cluster/metadata/types.h"
 #include "node/broker/routing/exchange_types.h"
+#include "node/message/routed_properties.h"
 
 #include <cstdint>
 #include <functional>
@@ -92,11 +93,11 @@ class VhostRouter {
 
   /// Adds to `out` the uid of each queue that gets the message, each once (EXC-09).
   /// Shape: `extra_keys` = CC and BCC; `headers` = encoded pairs, read only when an exchange on the
-  ///        way looks at them; `properties` = property bytes as on the wire, for hash-property.
+  ///        way looks at them; `properties` are read only for hash-property.
   ///        Malformed headers count as none. `topic` = the MQTT topic, if the key does not determine it.
   Routed route(std::string_view exchange, std::string_view routing_key,
                std::span<const std::string_view> extra_keys, std::string_view headers,
-               std::vector<QueueUid>& out, std::string_view properties = {}, Hold hold = Hold::all,
+               std::vector<QueueUid>& out, RoutedProperties properties = {}, Hold hold = Hold::all,
                std::string_view topic = {}, RouteCost* cost = nullptr);
 
   /// True when exchange and routing key alone do not decide the route (headers, delays, hash by header or

@@ -125,6 +125,14 @@ void mark_deleted(std::vector<Definition>& lone, const LastCopied& last, Remembe
   }
 }
 
+bool hashes_typed_header(const json::object& exchange, const Estate& estate) {
+  const json::object& arguments = object_in(exchange, "arguments");
+  return arguments.contains("hash-header") &&
+         (text_in(exchange, "type") == metadata::kConsistentHashType ||
+          text_in(arguments, "x-delayed-type") == metadata::kConsistentHashType) &&
+         broker::hashes_header_types(estate.definitions);
+}
+
 }  // namespace
 
 std::string vhost_of(const Definition& definition) {
@@ -164,13 +172,18 @@ bool has_upstreams(const json::object& document) {
   });
 }
 
-std::map<ObjectName, bool> hash_exchanges_in(const json::object& definitions) {
-  std::map<ObjectName, bool> found;
-  for (const json::value& item : array_in(definitions, "exchanges"))
-    if (const json::object& row = object_of(item); row.contains(metadata::kHashAlgorithmField))
-      found[{text_in(row, "vhost"), text_in(row, "name")}] =
-          metadata::parse_hash_algorithm(text_in(row, metadata::kHashAlgorithmField)) ==
-          metadata::HashAlgorithm::rabbitmq;
+std::set<ObjectName> exchanges_that_hash_otherwise(const json::object& here, const Estate& estate) {
+  using enum metadata::HashAlgorithm;
+  std::set<ObjectName> found;
+  for (const json::value& item : array_in(here, "exchanges")) {
+    const json::object& row = object_of(item);
+    const auto algorithm =
+        metadata::parse_hash_algorithm(text_in(row, metadata::kHashAlgorithmField));
+    const bool header_differs = object_in(row, "arguments").contains("hash-header") &&
+                                (algorithm == rabbitmq_3_10) != hashes_typed_header(row, estate);
+    if (algorithm == warren || (algorithm && header_differs))
+      found.insert({text_in(row, "vhost"), text_in(row, "name")});
+  }
   return found;
 }
 
@@ -204,8 +217,11 @@ std::string import_text(std::vector<Definition> definitions, const Estate& estat
     if (json::value* arguments = definition.value.if_contains("arguments");
         arguments != nullptr && definition.section == "bindings")
       restore_voids(*arguments);
-    if (definition.section != "queues") continue;
     json::object& row = definition.value;
+    if (definition.section == "exchanges" && hashes_typed_header(row, estate))
+      row[metadata::kHashAlgorithmField] =
+          hash_algorithm_name(metadata::HashAlgorithm::rabbitmq_3_10);
+    if (definition.section != "queues") continue;
     row["compat_level"] = compat_level_name(level_of(estate));
     row[metadata::kObeysGroupingField] = false;  // RabbitMQ ignores those arguments.
     // The type may come from a default of the old broker, which its definitions do not have.
@@ -231,6 +247,7 @@ std::string export_text(Definition definition) {
   definition.value.erase(broker::kLimitsClassicQueuesField);
   definition.value.erase(metadata::kObeysGroupingField);
   definition.value.erase(metadata::kHashAlgorithmField);
+  definition.value.erase(metadata::kNativeIdsField);
   definition.value.erase(metadata::kRankField);
   if (json::value* arguments = definition.value.if_contains("arguments");
       arguments != nullptr && arguments->is_object() && definition.section == "queues")

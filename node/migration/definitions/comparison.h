@@ -45,8 +45,8 @@ std::string import_text(std::vector<Definition> definitions, const Estate& estat
 std::string export_text(Definition definition);
 metadata::CompatLevel level_of(const Estate& estate);
 
-/// The hash exchanges in this cluster's definitions, and whether each has the algorithm `rabbitmq`.
-std::map<ObjectName, bool> hash_exchanges_in(const json::object& definitions);
+/// The hash exchanges in this cluster's definitions whose algorithm is not that of the old broker.
+std::set<ObjectName> exchanges_that_hash_otherwise(const json::object& here, const Estate& estate);
 
 struct Comparison {
   std::vector<Definition> only_old, only_here;

@@ -65,7 +65,7 @@ void check_header_binding(const Definition& binding, Sentences& found) {
 
 Sentences find_changed_routes(const Estate& estate, const Target& target) {
   Sentences found(kNamedObjectsMax);
-  const auto hashes_here = hash_exchanges_in(target.comparison->here);
+  const auto hash_otherwise = exchanges_that_hash_otherwise(target.comparison->here, estate);
   std::set<ObjectName> by_headers;
   for (const Definition& definition : movable_definitions(estate.definitions)) {
     const json::object& row = definition.value;
@@ -74,8 +74,8 @@ Sentences find_changed_routes(const Estate& estate, const Target& target) {
       if (type == "x-delayed-message")
         type = text_in(object_in(row, "arguments"), "x-delayed-type");
       if (type == "headers") by_headers.insert({text_in(row, "vhost"), text_in(row, "name")});
-      const auto here = hashes_here.find({text_in(row, "vhost"), text_in(row, "name")});
-      const bool hashes_alike = here == hashes_here.end() || here->second;
+      const bool hashes_alike =
+          !hash_otherwise.contains({text_in(row, "vhost"), text_in(row, "name")});
       if (const std::string_view change = change_of_exchange(type, hashes_alike, estate);
           !change.empty())
         found.add(fmt::format("{} ({}) {}", definition.identity, type, change));

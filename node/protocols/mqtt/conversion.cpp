@@ -105,11 +105,20 @@ std::string_view mqtt_group_key(std::string_view bytes, const GroupBy& by, std::
   return {};
 }
 
+NativeId mqtt_native_id(std::string_view bytes, IdProperty wanted) {
+  const auto section = mqtt::decode_section(bytes);
+  if (!section || wanted != IdProperty::correlation_id) return {};
+  mqtt::FieldReader list(section->properties.encoded);
+  for (mqtt::Property property; mqtt::next_property(list, property);)
+    if (property.id == PropertyId::correlation_data) return property.text;
+  return {};
+}
+
 }  // namespace
 
 void install_mqtt_converter() {
-  install_converter(NativeFormat::mqtt,
-                    {mqtt_section_to_basic, mqtt_section_from_basic, mqtt_group_key});
+  install_converter(NativeFormat::mqtt, {mqtt_section_to_basic, mqtt_section_from_basic,
+                                         mqtt_group_key, nullptr, mqtt_native_id});
 }
 
 void MqttEncoder::annotate_with(const std::string& client_id) {

@@ -174,7 +174,7 @@ class QueueKinds::Channel final : public broker::Publisher, public broker::Consu
     amqp::PropertiesScan scan;
     std::vector<metadata::QueueUid> uids;
     if (amqp::scan_properties(props, scan))
-      broker_.vhost("/")->router.route(kind_.exchange, kind_.name, {}, scan.headers, uids, props);
+      broker_.vhost("/")->router.route(kind_.exchange, kind_.name, {}, scan.headers, uids, {props});
     if (uids.size() != 1)
       throw Violation{"routes-stay", fmt::format("{}: {} routes", kind_.name, uids.size())};
 

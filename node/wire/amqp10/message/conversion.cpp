@@ -111,6 +111,18 @@ broker::NativeIdentity stored_identity(std::string_view native, const IsCompared
   return {id.encoded(), std::move(out)};
 }
 
+broker::NativeId stored_native_id(std::string_view native, broker::IdProperty property) {
+  const auto stored = read_stored_sections(native);
+  if (!stored) return {};
+  Reader fields = checked_section(stored->properties).items();
+  // The message-id is followed by user-id, to, subject and reply-to.
+  if (property == broker::IdProperty::correlation_id) fields.skip(5);
+  const Value id = fields.next();
+  if (const auto number = id.as_unsigned()) return *number;
+  if (id.type() == Type::uuid || id.as_binary() || id.as_text()) return id.payload();
+  return {};
+}
+
 bool is_annotation_of_broker(std::string_view name) {
   return name == "x-exchange" || name == "x-routing-key" || name == "x-cc" || name == "x-death" ||
          name == "x-opt-deaths" || name == "x-delivery-count" || name.starts_with("x-basic-");
@@ -265,9 +277,9 @@ amqp::BasicProperties stored_sections_to_basic(std::string_view native) {
 }
 
 void install_message_converter() {
-  broker::install_converter(
-      broker::NativeFormat::amqp10,
-      {stored_sections_to_basic, stored_sections_from_basic, stored_group_key, stored_identity});
+  broker::install_converter(broker::NativeFormat::amqp10,
+                            {stored_sections_to_basic, stored_sections_from_basic, stored_group_key,
+                             stored_identity, stored_native_id});
 }
 
 }  // namespace warren::amqp10

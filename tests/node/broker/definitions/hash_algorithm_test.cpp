@@ -22,6 +22,9 @@ class HashAlgorithmTest : public testing::Test {
     metadata::PutVhost vhost;
     vhost.def.name = "/";
     EXPECT_TRUE(catalogue_.apply(vhost));
+    metadata::PutCluster cluster;
+    cluster.def = {std::string(16, 'c'), "rabbit@a", {"hash_inputs"}};
+    if (has_flag_) EXPECT_TRUE(catalogue_.apply(cluster));
     const auto commands = import_definitions(document, catalogue_, options_);
     if (!commands) return commands.error().text;
     for (const metadata::Command& command : *commands)
@@ -56,6 +59,7 @@ class HashAlgorithmTest : public testing::Test {
 
   metadata::Catalogue catalogue_;
   ImportOptions options_;
+  bool has_flag_{true};
 };
 
 TEST_F(HashAlgorithmTest, TheOrderOfBindingsSurvivesAnExport) {
@@ -101,6 +105,37 @@ TEST_F(HashAlgorithmTest, AnExchangeOfAnEarlierReleaseKeepsItsAlgorithm) {
   EXPECT_EQ(ring().hash_algorithm, HashAlgorithm::warren);
   ASSERT_EQ(import_anew(ring_document(R"("rabbit_version": "3.13.7",)", "", "")), "");
   EXPECT_EQ(ring().hash_algorithm, HashAlgorithm::rabbitmq);
+}
+
+TEST_F(HashAlgorithmTest, AHashedHeaderKeepsTheAlgorithmOfItsSource) {
+  const std::string header = R"("arguments": {"hash-header": "h"},)";
+  ASSERT_EQ(import_anew(ring_document(R"("rabbit_version": "3.13.0",)", header)), "");
+  EXPECT_EQ(ring().hash_algorithm, HashAlgorithm::rabbitmq);
+  const std::string earlier = ring_document(R"("rabbit_version": "3.12.14",)", header);
+  ASSERT_EQ(import_anew(earlier), "");
+  const std::string exported = export_definitions(catalogue_, {});
+  ASSERT_EQ(import_anew(exported), "");
+  EXPECT_EQ(ring().hash_algorithm, HashAlgorithm::rabbitmq_3_10);
+  EXPECT_EQ(ring_order(), "cab");
+
+  has_flag_ = false;
+  EXPECT_THAT(import_anew(exported), HasSubstr("needs the feature flag hash_inputs"));
+  options_.left_out = std::make_shared<std::vector<std::string>>();
+  ASSERT_EQ(import_anew(earlier), "");
+  EXPECT_THAT(*options_.left_out, testing::ElementsAre(HasSubstr("header to other queues")));
+}
+
+TEST_F(HashAlgorithmTest, OnlyANewExchangeHashesNativeIds) {
+  const std::string id =
+      R"("hash_algorithm": "rabbitmq", "arguments": {"hash-property": "message_id"},)";
+  for (const bool is_new : {true, false}) {
+    ASSERT_EQ(import_anew(ring_document(is_new ? "" : R"("product_name": "Warren",)", id)), "");
+    ASSERT_EQ(import_anew(export_definitions(catalogue_, {})), "");
+    EXPECT_EQ(ring().hashes_native_ids, is_new);
+  }
+  has_flag_ = false;
+  ASSERT_EQ(import_anew(ring_document("", id)), "");
+  EXPECT_FALSE(ring().hashes_native_ids);
 }
 
 TEST_F(HashAlgorithmTest, TheArgumentChoosesAndMustMatchInALaterDeclaration) {

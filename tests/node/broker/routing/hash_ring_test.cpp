@@ -1,5 +1,5 @@
 // The algorithm `rabbitmq` of the hash exchanges. The expected values were recorded from RabbitMQ
-// 4.2.5 and from Erlang's phash2.
+// 4.2.5, from 3.10.8 and from Erlang's phash2.
 
 #include <array>
 
@@ -13,9 +13,10 @@ namespace {
 class HashRingTest : public RouterFixture {
  protected:
   /// Makes the exchange `x`, and binds the queues 0, 1, ... to it.
-  void make(const char* type, int queues, FieldTable arguments = {}) {
+  void make(const char* type, int queues, FieldTable arguments = {},
+            metadata::HashAlgorithm algorithm = metadata::HashAlgorithm::rabbitmq) {
     metadata::ExchangeDef def = exchange_def("x", type, std::move(arguments));
-    def.hash_algorithm = metadata::HashAlgorithm::rabbitmq;
+    def.hash_algorithm = algorithm;
     router.put_exchange(def, std::nullopt);
     for (int n = 0; n < queues; ++n) {
       queue(std::to_string(n));
@@ -69,6 +70,50 @@ TEST_F(HashRingTest, HeadersOfEachScalarTypeReachTheQueuesThatRabbitMqChooses) {
   EXPECT_EQ(route("x", "k"), Names{"39"});
   EXPECT_EQ(route("x", "k", table({{"h", FieldValue(1.5)}})),
             Names{std::to_string(rabbitmq_hash::bucket_of(10'380'315, 40))});
+}
+
+TEST_F(HashRingTest, AHeaderReachesTheQueueThatRabbitMq310Chooses) {
+  make("x-consistent-hash", 4, table({{"hash-header", "h"}}),
+       metadata::HashAlgorithm::rabbitmq_3_10);
+  std::string queues;
+  for (int n = 0; n < 60; ++n)
+    queues += route("x", "k", table({{"h", "customer-" + std::to_string(n)}})).at(0);
+  EXPECT_EQ(queues, "301211111303221020332112122312113203332101321210123203223030");
+}
+
+TEST(TypedHeaderTest, EachTypeHasTheHashThatErlangGivesItsPair) {
+  using namespace std::string_view_literals;
+  const std::tuple<char, std::string_view, std::uint64_t> recorded[] = {
+      {'S', "abc", 101'716'503},
+      {'S', "", 116'351'706},
+      {'x', "\1\2", 115'591'744},
+      {'t', "\1", 32'030'443},
+      {'t', "\0"sv, 54'145'719},
+      {'V', "", 27'077'197},
+      {'b', "\xFB", 100'886'737},
+      {'B', "\xC8", 88'973'546},
+      {'s', "\xFE\xD4", 38'839'696},
+      {'u', "\xEA\x60", 88'181'421},
+      {'I', "\0\0\0\7"sv, 119'448'178},
+      {'I', "\xF8\0\0\0"sv, 65'405'468},
+      {'I', "\x08\0\0\0"sv, 127'254'635},
+      {'i', "\xEE\x6B\x28\0"sv, 106'834'589},
+      {'l', "\0\0\0\0\0\0\0\0"sv, 132'219'589},
+      {'l', "\0\0\1\0\0\0\0\7"sv, 36'155'448},
+      {'l', "\x80\0\0\0\0\0\0\0"sv, 112'631'110},
+      {'T', "\xFF\xFF\xFF\xFF\xFF\xFF\xFF\xFF", 132'064'098},
+      {'d', "\x3F\xF8\0\0\0\0\0\0"sv, 115'320'697},
+      {'f', "\x3F\xC0\0\0"sv, 89'550'739},
+      {'D', "\2\0\0\1\x3A"sv, 113'508'173},
+      {'A', "", 86'211'673},
+      {'A', "S\0\0\0\1aI\0\0\0\1"sv, 40'191'755},
+      {'F', "\1kS\0\0\0\1v\1nF\0\0\0\0"sv, 45'425'403}};
+  for (const auto& [tag, payload, expected] : recorded) {
+    amqp::RawPair header;
+    header.value.tag = tag;
+    header.value.payload = payload;
+    EXPECT_EQ(rabbitmq_hash::of_typed_header(header), expected) << tag;
+  }
 }
 
 TEST_F(HashRingTest, AMessageIdReachesTheQueueThatRabbitMqChooses) {
