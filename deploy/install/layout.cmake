@@ -45,8 +45,11 @@ endfunction()
 
 file(INSTALL DESTINATION ${prefix}/lib/warren TYPE PROGRAM FILES ${WARREN_PROGRAM} ${WARREN_PROGRAM}-ctl)
 if(WARREN_STRIP)
+  # The server keeps its symbol table, from which the report of a crash takes the names of functions.
+  execute_process(COMMAND ${WARREN_STRIP} --strip-debug --remove-section=.comment --remove-section=.note
+    ${root}${prefix}/lib/warren/warren COMMAND_ERROR_IS_FATAL ANY)
   execute_process(COMMAND ${WARREN_STRIP} --remove-section=.comment --remove-section=.note
-    ${root}${prefix}/lib/warren/warren ${root}${prefix}/lib/warren/warren-ctl COMMAND_ERROR_IS_FATAL ANY)
+    ${root}${prefix}/lib/warren/warren-ctl COMMAND_ERROR_IS_FATAL ANY)
 endif()
 file(MAKE_DIRECTORY ${root}${sbin})
 file(RELATIVE_PATH program ${sbin} ${prefix}/lib/warren/warren)

@@ -3,6 +3,9 @@ target_link_libraries(warren PRIVATE warren_http warren_offline $<TARGET_NAME_IF
 if(TARGET warren_perf)
   target_compile_definitions(warren PRIVATE WARREN_WITH_PERF)
 endif()
+if(WARREN_SANITIZE OR WARREN_SANITIZE_THREADS OR WARREN_FUZZ)  # A sanitizer has its own pthread_create.
+  target_compile_definitions(warren PRIVATE WARREN_SANITIZED)
+endif()
 # The server gives memory back after a backlog; other allocators keep it (docs of the build).
 if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(warren PRIVATE PkgConfig::JEMALLOC)

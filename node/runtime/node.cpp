@@ -11,6 +11,7 @@
 #include "node/runtime/advertised_addresses.h"
 #include "node/runtime/connection_counts.h"
 #include "node/runtime/copy_comparison.h"
+#include "node/runtime/crash/crash_report.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/foreign_data.h"
 #include "node/runtime/inter_node_port.h"
@@ -85,6 +86,7 @@ Node::Node(config::Config config, CallHandler call_handler, RoleCheck confirm_ro
       signals_(loop_.io()) {}
 
 Node::~Node() {
+  detach_log_from_crashes();
   if (timeline) timeline->close();
 }
 
@@ -149,7 +151,7 @@ Result<void> Node::prepare() {
   auto log = config::LogSink::open(settings_.logs, settings_.node_name, sizes.log_queue_lines);
   if (!log) return log.error();
   log_ = std::move(*log);
-  log_->flush_on_abort();
+  report_crashes(*log_, settings_.data_dir, settings_.logs.console.on);
   for (const auto& line : config_.warnings()) log_->warning(LogArea::general, "{}", line);
   start_io_threads(loop_, config_, *log_);
   if (was_open)
@@ -170,6 +172,9 @@ Result<void> Node::prepare() {
   if (auto same = check_host_not_renamed(config_.env(), !settings_.definitions.empty(), *log_); !same) return same;
   if (auto loaded = load_identity(); !loaded) return loaded;
   timeline = TimelineService::open(*this);
+  if (const auto crash = log_earlier_crash(settings_.data_dir, *log_))
+    timeline->record(crash->wall_ms,
+                     AuditLine("node_crashed").add("node", settings_.node_name).add("signal", crash->signal).subject(), false);
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
   options.identity = identity_;
   options.answers = control_.listings.account;

@@ -7,10 +7,11 @@
 
 #include <array>
 #include <cerrno>
-#include <csignal>
 #include <ctime>
 #include <system_error>
 #include <utility>
+
+#include "base/plumbing/signal_mask.h"
 
 namespace warren::net {
 
@@ -67,9 +68,7 @@ double IoThread::cpu_seconds() {
 }
 
 void IoThread::run() {
-  sigset_t all;
-  ::sigfillset(&all);
-  ::pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  block_signals_from_outside();
   for (bool is_last = false; !is_last;) {
     poll(scheduled_.empty() && mailbox_.try_sleep());
     is_last = is_stopping_;

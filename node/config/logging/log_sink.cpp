@@ -12,7 +12,6 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
-#include <csignal>
 #include <cstdlib>
 #include <list>
 #include <mutex>
@@ -270,14 +269,6 @@ class QueuedOutput {
   std::array<std::shared_ptr<spdlog::async_logger>, kRotation + 1> loggers_;
 };
 
-std::atomic<LogSink*> log_of_abort{nullptr};
-
-void flush_and_abort(int number) {
-  if (LogSink* log = log_of_abort) log->flush();
-  std::signal(number, SIG_DFL);
-  std::raise(number);
-}
-
 int facility_of(const std::string& name) {
   static constexpr std::pair<const char*, int> kNames[] = {
       {"kern", LOG_KERN},     {"kernel", LOG_KERN},   {"user", LOG_USER},
@@ -360,10 +351,7 @@ struct LogSink::Parts {
 
 LogSink::LogSink(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 
-LogSink::~LogSink() {
-  flush();
-  if (log_of_abort == this) log_of_abort = nullptr;
-}
+LogSink::~LogSink() { flush(); }
 
 Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std::string node_name,
                                                std::size_t queue_length) {
@@ -490,11 +478,6 @@ void LogSink::set_audit_hook(std::function<void(Millis, std::string_view)> hook)
 void LogSink::flush() {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{2};
   for (const QueuedOutput& output : parts_->outputs) output.await_written(deadline);
-}
-
-void LogSink::flush_on_abort() {
-  log_of_abort = this;
-  std::signal(SIGABRT, flush_and_abort);
 }
 
 std::uint64_t LogSink::lost() const {

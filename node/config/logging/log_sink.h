@@ -58,8 +58,6 @@ class LogSink final : public Logger {
 
   /// Waits until all that was logged before has been written, at most two seconds.
   void flush();
-  /// Makes an abort of the process, as after a failed assertion, flush this log first.
-  void flush_on_abort();
 
   /// Lines that were dropped or could not be written.
   std::uint64_t lost() const;

@@ -28,6 +28,7 @@ struct EventSentence {
 constexpr auto kEventSentences = std::to_array<EventSentence>({
     {"node_started", "", "{node} has started"},
     {"node_stopping", "", "{node} stops in order, and closes its clients' connections"},
+    {"node_crashed", "", "{node} has crashed with {signal}; its log has the stack"},
     {"node_lost", "died", "{node} has died, or its connection to {reporter} has broken"},
     {"node_lost", "silent", "{node} has fallen silent, as seen by {reporter}"},
     {"node_lost", "", "{node} does not answer {reporter}, which has just started"},
@@ -117,6 +118,7 @@ std::string timeline_sentence(const json::object& row) {
     values.push_back(fmt::arg("node", text_in(row, "node")));
     values.push_back(fmt::arg("reporter", text_in(row, "reporter")));
     values.push_back(fmt::arg("from", from.empty() ? std::string("a former node") : from));
+    values.push_back(fmt::arg("signal", text_in(details, "signal")));
     values.push_back(fmt::arg("to", text_in(details, "to")));
     values.push_back(fmt::arg("queue", fmt::format("queue '{}' in vhost '{}'", text_in(row, "name"),
                                                    text_in(row, "vhost"))));

@@ -7,11 +7,12 @@
 #include <algorithm>
 #include <atomic>
 #include <condition_variable>
-#include <csignal>
 #include <deque>
 #include <system_error>
 #include <thread>
 #include <utility>
+
+#include "base/plumbing/signal_mask.h"
 
 namespace warren::logins::ldap {
 
@@ -71,9 +72,7 @@ struct WorkerPool::Shared : std::enable_shared_from_this<Shared> {
   }
 
   void serve() {
-    sigset_t all;  // OpenSSL's writes may raise SIGPIPE.
-    ::sigfillset(&all);
-    ::pthread_sigmask(SIG_BLOCK, &all, nullptr);
+    block_signals_from_outside();  // OpenSSL's writes may raise SIGPIPE.
     ::pthread_setname_np(::pthread_self(), "ldap");
     ServerDirectory directory(servers, cancel_fd);
     std::unique_lock lock(mutex);

@@ -29,7 +29,7 @@ const KINDS = {
   audit: "audited changes",
 };
 
-const BAD = new Set(["node_lost", "majority_lost", "disc_hung"]);
+const BAD = new Set(["node_crashed", "node_lost", "majority_lost", "disc_hung"]);
 const WARN = new Set(["alarm_raised", "failover"]);
 const OF_QUEUES = /^(failover|leader_|copy_)/;
 

@@ -120,17 +120,6 @@ TEST_F(LogSinkTest, LongLinesForABlockedFileAreBoundedInBytes) {
   ::close(unread);
 }
 
-TEST_F(LogSinkTest, AnAbortWritesTheQueuedLines) {
-  const auto log_and_abort = [this] {
-    auto sink = opened();
-    sink->flush_on_abort();
-    for (int i = 1; i <= 2'000; ++i) sink->info(LogArea::general, "line {}", i);
-    std::abort();
-  };
-  EXPECT_DEATH(log_and_abort(), "");
-  EXPECT_TRUE(text().ends_with("line 2000\n"));
-}
-
 TEST_F(LogSinkTest, AreasHaveLevelsOfTheirOwn) {
   settings.default_level = LogLevel::warning;
   settings.areas[static_cast<std::size_t>(LogArea::queue)] = LogLevel::debug;
