@@ -46,7 +46,9 @@ const Run* BacklogReader::open(Position p) {
   if (run == nullptr || (!loaded_.empty() && run->contains(loaded_.back()))) return run;
   loaded_.push_back(p);
   if (loaded_.size() > kRunsLoaded) {
-    if (!run->contains(loaded_.front())) state_.ledger.cool(loaded_.front());
+    const bool has_room =
+        state_.ledger.pager().resident_bytes() <= state_.ledger.options().resident_bytes_min;
+    if (!has_room && !run->contains(loaded_.front())) state_.ledger.cool(loaded_.front());
     loaded_.pop_front();
   }
   return run;

@@ -95,10 +95,9 @@ void DelaySchedule::decide_ahead() {
     const Position p = due_[decided_];
     if (!outbox.lacks_decision(p)) continue;
     if ((decided_ != 0 && !state_.has_time()) || sender_.awaits_metadata()) return;
-    const Run* const run = state_.ledger.open(state_.side, p);
-    if (run == nullptr) return;
-    const MessageView message(run->block->data() + run->base + state_.side.offset);
-    outbox.decide(p, state_.host.route_of_due(state_.queue, p, message));
+    const DueBodies::Body body = bodies_.open(p);
+    if (body.run == nullptr) return;
+    outbox.decide(p, state_.host.route_of_due(state_.queue, p, body.message()));
     lines().adopt_route(p, state_.ledger.failures(p).headers);
     state_.pay(kDueMessageCost);
   }
@@ -134,9 +133,13 @@ bool DelaySchedule::send_next() {
 bool DelaySchedule::send_due(Position p) {
   Outbox& outbox = state_.outbox();
   const TransferId id = state_.leads ? state_.ledger.failures(p).transfer_at(p) : TransferId{};
-  const auto due = outbox.open(p, id, reader_.open(p), state_.side);
+  const bool is_first_attempt = !sender_.lists(p);  // Otherwise a queue has refused it.
+  DueBodies::Body body = is_first_attempt ? bodies_.open(p) : DueBodies::Body();
+  if (!body.is_copy) body = {reader_.open(p), state_.side};
+  const auto due = outbox.open(p, id, body.run, body.cursor);
   if (!due || state_.host.holds_back(state_.queue) || sender_.awaits_metadata()) return false;
-  if (!sender_.lists(p)) {  // Otherwise a queue has refused it.
+  if (is_first_attempt) {
+    bodies_.drop(p);
     const Held held = state_.held_of(due->message, p, 0, due->is_logged);
     state_.ready.take(*state_.ready.next_from(p));
     state_.ready_bytes -= held.body_bytes;
@@ -164,7 +167,7 @@ Millis DelaySchedule::next_due(Millis now) const {
 }
 
 std::size_t DelaySchedule::memory_bytes() const {
-  return sizeof *this + index_.memory_bytes() + remembered_.memory_bytes();
+  return sizeof *this + index_.memory_bytes() + bodies_.memory_bytes() + remembered_.memory_bytes();
 }
 
 void DelaySchedule::charge_memory() {
@@ -175,6 +178,7 @@ void DelaySchedule::charge_memory() {
 
 void DelaySchedule::dispose(Remains& remains) {
   index_.dispose(remains);
+  bodies_.dispose(remains);
   remembered_.dispose(remains);
   due_.clear();
   decided_ = 0;
@@ -184,10 +188,11 @@ void DelaySchedule::dispose(Remains& remains) {
 // ---- requests of operators ----------------------------------------------------------------------
 
 std::optional<MessageView> DelaySchedule::open(Position p) {
-  const Run* run = reader_.open(p);
-  state_.ledger.pager().set_spared(run == nullptr);
-  if (run == nullptr) return std::nullopt;
-  return MessageView(run->block->data() + run->base + state_.side.offset);
+  const DueBodies::Body body =
+      bodies_.contains(p) ? bodies_.open(p) : DueBodies::Body{reader_.open(p), state_.side};
+  state_.ledger.pager().set_spared(body.run == nullptr);
+  if (body.run == nullptr) return std::nullopt;
+  return body.message();
 }
 
 bool DelaySchedule::cancel(DelayPlace place) {
@@ -196,6 +201,7 @@ bool DelaySchedule::cancel(DelayPlace place) {
       (p < inherited_end_ && place.due_ms() <= inherited_at_ms_ + kClockLead) ||
       state_.ledger.failures(p).is_decided())
     return false;
+  bodies_.drop(p);
   Held held{};
   held.position = p;
   held.body_bytes = index_.take(place).body_bytes;

@@ -15,6 +15,7 @@
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/deduplicator.h"
 #include "node/queues/queue/delays/delay_index.h"
+#include "node/queues/queue/delays/due_bodies.h"
 #include "node/queues/queue/due_index.h"
 #include "node/queues/queue/queue_state.h"
 
@@ -83,7 +84,9 @@ class DelaySchedule {
   bool is_damaged() const { return state_.ledger.failed(); }
   /// The message, until the next call. If it is not in memory, it is read for a later attempt.
   std::optional<MessageView> open(Position p);
-  void read_ahead(Position p) { state_.ledger.open(state_.side, p); }
+  void read_ahead(Position p) {
+    if (!bodies_.contains(p)) state_.ledger.open(state_.side, p);
+  }
   /// Removes the message. Returns false if it stays, because a leader may have sent it.
   bool cancel(DelayPlace place);
   /// Lets the message leave before its time. Returns false if it is due anyway.
@@ -115,6 +118,7 @@ class DelaySchedule {
   /// The next messages to send, in order; bodies are being read.
   boost::container::deque<Position> due_;
   std::size_t decided_{0};  ///< the first messages of `due_` that need no decision any more
+  DueBodies bodies_{state_};
   RememberedKeys remembered_;
   MemoryCharge charge_;
   std::vector<std::string> to_remember_;  ///< the records of this turn's keys

@@ -47,6 +47,7 @@ class FakeLog final : public QueueLog {
     EXPECT_TRUE(records.contains(index)) << "read of a dead entry";
     EXPECT_LE(index, durable) << "a body left memory before it was on disc";
     reads.push_back(index);
+    ++read_count;
   }
   void checkpoint(std::vector<std::pair<std::string, std::optional<std::string>>> rows,
                   LogIndex covers, std::vector<LogIndex> live) override {
@@ -99,7 +100,7 @@ class FakeLog final : public QueueLog {
   std::deque<LogIndex> reads;
   bool has_other_copies{false};
   bool refuses{false};  ///< as a log that lacks the discs for a confirm
-  int appends{0}, lazy{0}, checkpoints{0};
+  int appends{0}, lazy{0}, checkpoints{0}, read_count{0};
   std::unique_ptr<FakeCopy> copy;  ///< null: a journal
 
  private:
@@ -198,10 +199,11 @@ class FakeHost final : public StandaloneHost {
   bool has_holds{false}, has_held_letters{false};
   QueuePages* pages() override { return scratch; }
   MemoryAccount* message_groups_account() override { return &message_groups; }
+  MemoryAccount* delayed_messages_account() override { return &delayed_messages; }
 
   ManualClock clock;
   FakeSuspicions suspected;
-  MemoryAccount message_groups;
+  MemoryAccount message_groups, delayed_messages;
   QueuePages* scratch{nullptr};
   int pumps_wanted{0};
   int deletes_wanted{0};
