@@ -167,9 +167,16 @@ std::vector<TopicPermissionDef> Catalogue::topic_permissions() const {
   return out;
 }
 
+const ParameterDef* Catalogue::find_parameter(const std::string& vhost, const std::string& component,
+                                              const std::string& name) const {
+  const auto group = parameters_.find({vhost, component});
+  if (group == parameters_.end()) return nullptr;
+  const auto found = group->second.find(name);
+  return found == group->second.end() ? nullptr : &found->second;
+}
+
 const ParameterDef* find_global_parameter(const Catalogue& catalogue, const std::string& name) {
-  const auto found = catalogue.global_parameters().find(name);
-  return found == catalogue.global_parameters().end() ? nullptr : &found->second;
+  return catalogue.find_parameter("", "", name);
 }
 
 const std::map<std::string, ParameterDef>& Catalogue::global_parameters() const {

@@ -272,6 +272,8 @@ class Catalogue {
   std::vector<TopicPermissionDef> topic_permissions() const;
   std::vector<ParameterDef> parameters() const;        ///< also the global ones
   const std::map<std::string, ParameterDef>& global_parameters() const;  ///< by name
+  const ParameterDef* find_parameter(const std::string& vhost, const std::string& component,
+                                     const std::string& name) const;
   const ClusterDef& cluster() const { return cluster_; }
   const std::map<std::uint64_t, MemberDef>& members() const { return members_; }
   const MemberDef* find_member(std::uint64_t id) const;

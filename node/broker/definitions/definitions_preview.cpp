@@ -37,10 +37,8 @@ struct Describe {
             there};
   }
   Change operator()(const metadata::PutParameter& c) const {
-    bool there = false;
-    for (const auto& one : catalogue.parameters())
-      there = there || (one.vhost == c.def.vhost && one.component == c.def.component &&
-                        one.name == c.def.name);
+    const bool there =
+        catalogue.find_parameter(c.def.vhost, c.def.component, c.def.name) != nullptr;
     return {"parameter", c.def.vhost, c.def.name, there};
   }
   Change operator()(const metadata::PutPolicy& c) const {
