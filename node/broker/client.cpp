@@ -14,10 +14,10 @@ Client::Client(Broker& broker, PeerInfo peer, const ProtocolNames& protocol)
       broker_(broker),
       protocol_(&protocol),
       peer_(std::move(peer)),
-      id_(broker.clients().add(*this)),
       name_(!peer_.name.empty() ? peer_.name
                                 : fmt::format("{}:{} -> {}:{}", peer_.peer_host, peer_.peer_port,
                                               peer_.host, peer_.port)),
+      id_(broker.clients().add(*this)),
       connected_at_(broker.wall_ms()) {}
 
 Client::~Client() { broker_.clients().remove(id_); }

@@ -96,12 +96,15 @@ struct ClientActivity {
   bool is_input_paused{false};  ///< the node does not read from the client
 };
 
+class Subscriptions;
+
 /// A channel at one moment.
 struct ChannelInfo {
   std::uint16_t number{0};
   std::size_t consumers{0}, unacked{0}, unconfirmed{0}, uncommitted{0}, acks_uncommitted{0};
   std::size_t batches{0};      ///< handed to queues, kept for their confirms
   std::size_t batch_bytes{0};  ///< memory of what is gathered and not handed to queues yet
+  const Subscriptions* subscriptions{nullptr};  ///< valid only during Client::each_channel
   std::uint32_t prefetch{0}, global_prefetch{0};
   bool confirm{false}, transactional{false};
   Millis unacked_since{0};  ///< steady time of the oldest unacknowledged delivery; 0 = none
@@ -216,8 +219,8 @@ class Client {
   Broker& broker_;
   const ProtocolNames* protocol_;
   const PeerInfo peer_;
+  const std::string name_;  // before `id_`, because the ClientTable reads it
   const std::uint64_t id_;
-  const std::string name_;
   const Millis connected_at_;
   SessionTraffic traffic_;
 };

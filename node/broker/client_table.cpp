@@ -28,12 +28,14 @@ ClientTable::~ClientTable() = default;
 std::uint64_t ClientTable::add(Client& client) {
   const std::uint64_t id = next_id_++;
   clients_.emplace(id, &client);
+  by_name_.emplace(client.name(), id);
   ++broker_.totals.connections_created;
   return id;
 }
 
 void ClientTable::remove(std::uint64_t id) {
   if (const auto removed = clients_.extract(id)) {
+    by_name_.erase({removed.mapped()->name(), id});
     quotas_->forget(*removed.mapped());
     rooms_->bodies().forget(*removed.mapped());
   }
@@ -44,6 +46,13 @@ void ClientTable::remove(std::uint64_t id) {
 Client* ClientTable::find(std::uint64_t id) const {
   const auto found = clients_.find(id);
   return found == clients_.end() ? nullptr : found->second;
+}
+
+std::map<std::uint64_t, Client*> ClientTable::named(std::string_view name) const {
+  std::map<std::uint64_t, Client*> found;
+  for (auto at = by_name_.lower_bound({name, 0}); at != by_name_.end() && at->first == name; ++at)
+    found.emplace(at->second, find(at->second));
+  return found;
 }
 
 // ---- limits -------------------------------------------------------------------------------------

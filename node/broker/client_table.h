@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -35,6 +36,8 @@ class ClientTable {
   /// Null when the client has gone.
   Client* find(std::uint64_t id) const;
   const std::map<std::uint64_t, Client*>& all() const { return clients_; }
+  /// The part of all() that has this name. Clients behind a proxy may share one.
+  std::map<std::uint64_t, Client*> named(std::string_view name) const;
 
   /// Checks the limits of the node, the virtual host and the user. Errors: exhausted.
   Result<void> admit_connection(const VhostRuntime& vhost, const std::string& user) const;
@@ -95,6 +98,7 @@ class ClientTable {
   const std::unique_ptr<Quotas> quotas_;
   const std::unique_ptr<LocalOwners> owners_;
   std::map<std::uint64_t, Client*> clients_;
+  std::set<std::pair<std::string_view, std::uint64_t>> by_name_;  // views of Client::name()
   std::uint64_t next_id_{1};
   std::uint64_t channel_count_{0};
   std::map<std::uint64_t, std::set<metadata::QueueUid>> exclusive_;  // by client

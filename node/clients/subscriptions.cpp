@@ -85,6 +85,7 @@ bool Subscriptions::may_end_queues() const {
 }
 
 void Subscriptions::describe(ChannelInfo& info) const {
+  info.subscriptions = this;
   info.consumers = consumers_.size();
   const std::size_t open = unacked_.size() - settled_inside_ - kept_count_;
   info.unacked = open - std::min(open, timed_out_);
@@ -93,6 +94,13 @@ void Subscriptions::describe(ChannelInfo& info) const {
   info.global_prefetch = shared_prefetch_;
   const Millis skipped = caller_.broker().steady_ms() - caller_.broker().env().running_ms();
   info.unacked_since = unacked_.empty() ? 0 : unacked_.front().since + skipped;
+}
+
+std::vector<metadata::QueueUid> Subscriptions::consumed_queues() const {
+  std::vector<metadata::QueueUid> uids;
+  uids.reserve(consumers_.size());
+  for (const auto& [tag, consumer] : consumers_) uids.push_back(consumer->queue().def().uid);
+  return uids;
 }
 
 // ---- prefetch -----------------------------------------------------------------------------------

@@ -193,6 +193,8 @@ class Subscriptions final : private SessionDebts::Holdings {
   void recheck_permissions();
   /// Fills in the fields about consumers and deliveries.
   void describe(ChannelInfo& info) const;
+  /// The queue of each consumer.
+  std::vector<metadata::QueueUid> consumed_queues() const;
 
  private:
   friend class AbandonedConsumers;

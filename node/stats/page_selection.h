@@ -39,6 +39,8 @@ class PageSelection {
 
   /// Whether the listing is about such a client at all.
   bool covers(std::string_view vhost, std::string_view user, std::string_view connection) const;
+  /// The name of the only connection that the listing is about.
+  const std::optional<std::string>& connection() const { return connection_; }
   bool is_paged() const { return limit_ != 0; }
   bool wants_keys() const { return wants_keys_; }
   const std::string& sort_column() const { return sort_column_; }
