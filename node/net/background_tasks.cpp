@@ -25,8 +25,10 @@ void BackgroundTasks::slice() {
     // The slice is measured by the steady clock, because time taken by other processes also delays
     // clients.
     const auto end = std::chrono::steady_clock::now() + kSlice;
-    do more = task.step();
-    while (more && std::chrono::steady_clock::now() < end);
+    do {
+      watch.count_step();
+      more = task.step();
+    } while (more && std::chrono::steady_clock::now() < end);
     if (!more) task.step = nullptr;  // freeing its objects counts towards this turn
   }
   if (more) tasks_.push_back(std::move(task));

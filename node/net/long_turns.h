@@ -39,6 +39,7 @@ class LongTurns {
   /// The CPU time of one cause.
   struct Row {
     std::uint64_t turns{0};     ///< how often a Watch has named it; 0 for a LoopWork
+    std::uint64_t steps{0};     ///< of background work
     std::uint64_t too_long{0};  ///< the pieces of work above a millisecond
     std::int64_t worst_us{0};
     std::int64_t total_us{0};
@@ -55,6 +56,8 @@ class LongTurns {
     ~Watch();
     Watch(const Watch&) = delete;
     Watch& operator=(const Watch&) = delete;
+
+    void count_step() const { ++turns_.watched_->second.steps; }
 
    private:
     LongTurns& turns_;

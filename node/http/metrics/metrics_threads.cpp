@@ -15,6 +15,10 @@ void put_turns(MetricsText& text, const server::LongTurns& turns) {
               "Pieces of background work that took more than a millisecond, by cause");
   for (const auto& [cause, row] : turns.rows())
     if (row.turns > 0) text.series(labels({{"cause", cause}}), static_cast<double>(row.too_long));
+  text.family("warren_background_steps_total", Metric::counter,
+              "Steps of background work, such as a listing, by cause");
+  for (const auto& [cause, row] : turns.rows())
+    if (row.steps > 0) text.series(labels({{"cause", cause}}), static_cast<double>(row.steps));
   text.family("warren_turn_seconds_max", Metric::gauge, "The longest turn of that cause");
   for (const auto& [cause, row] : turns.rows())
     text.series(labels({{"cause", cause}}), static_cast<double>(row.worst_us) / 1e6);
