@@ -167,16 +167,16 @@ std::vector<TopicPermissionDef> Catalogue::topic_permissions() const {
   return out;
 }
 
-const ParameterDef* Catalogue::find_parameter(const std::string& vhost, const std::string& component,
-                                              const std::string& name) const {
-  const auto group = parameters_.find({vhost, component});
-  if (group == parameters_.end()) return nullptr;
+const ParameterDef* find_parameter(const Catalogue& catalogue, const std::string& vhost,
+                                   const std::string& component, const std::string& name) {
+  const auto group = catalogue.parameters_.find({vhost, component});
+  if (group == catalogue.parameters_.end()) return nullptr;
   const auto found = group->second.find(name);
   return found == group->second.end() ? nullptr : &found->second;
 }
 
 const ParameterDef* find_global_parameter(const Catalogue& catalogue, const std::string& name) {
-  return catalogue.find_parameter("", "", name);
+  return find_parameter(catalogue, "", "", name);
 }
 
 const std::map<std::string, ParameterDef>& Catalogue::global_parameters() const {

@@ -272,8 +272,6 @@ class Catalogue {
   std::vector<TopicPermissionDef> topic_permissions() const;
   std::vector<ParameterDef> parameters() const;        ///< also the global ones
   const std::map<std::string, ParameterDef>& global_parameters() const;  ///< by name
-  const ParameterDef* find_parameter(const std::string& vhost, const std::string& component,
-                                     const std::string& name) const;
   const ClusterDef& cluster() const { return cluster_; }
   const std::map<std::uint64_t, MemberDef>& members() const { return members_; }
   const MemberDef* find_member(std::uint64_t id) const;
@@ -307,6 +305,8 @@ class Catalogue {
   friend class Applier;
   friend class NodeLocalQueues;
   friend class Sweep;
+  friend const ParameterDef* find_parameter(const Catalogue& catalogue, const std::string& vhost,
+                                            const std::string& component, const std::string& name);
 
   /// Of one of the vhosts, to be changed.
   QueueDef& edit(SharedQueueDef& queue) {
@@ -352,6 +352,8 @@ std::string encode_command(const Command& command);
 /// Errors: corruption (not a command), unsupported (a newer version). Safe on any bytes.
 Result<Command> decode_command(std::string_view bytes);
 
+const ParameterDef* find_parameter(const Catalogue& catalogue, const std::string& vhost,
+                                   const std::string& component, const std::string& name);
 const ParameterDef* find_global_parameter(const Catalogue& catalogue, const std::string& name);
 
 }  // namespace warren::metadata

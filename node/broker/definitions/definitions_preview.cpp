@@ -38,7 +38,7 @@ struct Describe {
   }
   Change operator()(const metadata::PutParameter& c) const {
     const bool there =
-        catalogue.find_parameter(c.def.vhost, c.def.component, c.def.name) != nullptr;
+        find_parameter(catalogue, c.def.vhost, c.def.component, c.def.name) != nullptr;
     return {"parameter", c.def.vhost, c.def.name, there};
   }
   Change operator()(const metadata::PutPolicy& c) const {
