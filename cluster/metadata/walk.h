@@ -2,6 +2,7 @@
 // Incremental iteration over maps whose entries may be added and removed between steps. Pure.
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -65,6 +66,36 @@ class VhostWalk {
   std::vector<std::string> vhosts_;
   std::size_t at_{0};
   Walk<Key> walk_;
+};
+
+/// A cursor over the bindings of one queue or exchange, which visits no other binding.
+/// The implicit bindings of the default exchange are not in the catalogue, and are left out.
+class BindingWalk {
+ public:
+  using Show = std::function<void(const BindingDef&)>;
+  struct Destination {
+    std::string name;
+    bool is_queue{true};
+  };
+
+  static BindingWalk from(std::string vhost, std::string source);
+  static BindingWalk to(std::string vhost, Destination destination);
+  /// With a `routing_key`, only the bindings that have it are visited.
+  static BindingWalk between(std::string vhost, std::string source, Destination destination,
+                             std::optional<std::string> routing_key = std::nullopt);
+
+  /// Calls `show` for up to `most` further bindings. Returns false after the last one.
+  bool some(const Catalogue& catalogue, std::size_t most, const Show& show);
+
+ private:
+  explicit BindingWalk(std::string vhost) : vhost_(std::move(vhost)) {}
+  bool covers(const BindingKey& key) const;
+  std::optional<BindingKey> first_from_next(const Vhost& vhost) const;
+
+  std::string vhost_;
+  std::optional<std::string> source_, routing_key_;
+  std::optional<Destination> destination_;
+  BindingKey next_{"", "", false, "", ""};  ///< no binding before it is left to visit
 };
 
 }  // namespace warren::metadata
