@@ -122,19 +122,36 @@ class Translator {
  public:
   explicit Translator(const std::string& file) : file_(file) {}
 
-  Result<AdvancedText> run(const Term& all) {
-    if (!all.is_list()) return wrong(all, "a list of applications is expected");
+  AdvancedText run(const Term& all, std::vector<Error>& faults) {
+    if (!all.is_list()) {
+      faults.push_back(wrong(all, "a list of applications is expected"));
+      return {};
+    }
+    const std::size_t earlier = faults.size();
     for (const auto& app : all.items) {
       if (!app.is_tuple(2) || !app.items[0].is_scalar() || !app.items[1].is_list()) {
-        return wrong(app, "{application, [settings]} is expected");
+        faults.push_back(wrong(app, "{application, [settings]} is expected"));
+      } else if (auto done = application(app.items[0].text, app.items[1]); !done) {
+        faults.push_back(done.error());
+        each_setting_alone(app.items[0].text, app.items[1], faults);
       }
-      if (auto done = application(app.items[0].text, app.items[1]); !done) return done.error();
     }
-    if (const Term* lost = unread_revocation_check(all)) return misplaced("crl_check", *lost);
+    // After a fault, a `crl_check` in the right place may have become no line either.
+    if (const Term* lost = unread_revocation_check(all); lost != nullptr && faults.size() == earlier)
+      faults.push_back(misplaced("crl_check", *lost));
     return std::move(out_);
   }
 
  private:
+  /// Reaches the settings behind the first faulty one, whose fault is added a second time.
+  void each_setting_alone(const std::string& name, const Term& settings, std::vector<Error>& faults) {
+    Term alone = settings;
+    for (const Term& setting : settings.items) {
+      alone.items = {setting};
+      if (auto done = application(name, alone); !done) faults.push_back(done.error());
+    }
+  }
+
   /// Finds a `crl_check`, at any depth, that has become no line. The loader judges the others.
   const Term* unread_revocation_check(const Term& term) const {
     if (term.is_tuple(2) && term.items[0].text == "crl_check" && term.items[1].text != "false") {
@@ -501,11 +518,15 @@ class Translator {
 
 }  // namespace
 
-Result<AdvancedText> parse_advanced(std::string_view text, const std::string& file, const ReadFile& read) {
+Result<AdvancedText> parse_advanced(std::string_view text, const std::string& file, const ReadFile& read,
+                                    std::vector<Error>* faults) {
   auto term = parse_term(text, file);
   if (!term) return term.error();
   if (auto plain = decrypt_settings(*term, file, read); !plain) return plain.error();
-  return Translator{file}.run(term.value());
+  std::vector<Error> own;
+  AdvancedText translated = Translator{file}.run(term.value(), faults == nullptr ? own : *faults);
+  if (!own.empty()) return own.front();
+  return translated;
 }
 
 Result<Config> with_env(Config config, const std::string& key, const std::string& value) {

@@ -27,7 +27,9 @@ using ReadFile = std::function<Result<std::string>(const std::string& path)>;
 /// `read` gets the file that may hold its passphrase.
 /// Errors: invalid_argument with file and line for text that is no such term, unsupported for a
 ///         setting of `rabbit` that has no counterpart here.
-Result<AdvancedText> parse_advanced(std::string_view text, const std::string& file, const ReadFile& read = {});
+///         With `faults`, a faulty setting is added there and left out instead.
+Result<AdvancedText> parse_advanced(std::string_view text, const std::string& file, const ReadFile& read = {},
+                                    std::vector<Error>* faults = nullptr);
 
 /// `config` with one setting of `rabbit` changed while the node runs, as Erlang's application:set_env does it.
 /// `value` is a term. Errors: as parse_advanced; not_found, invalid_argument as Config::set; unsupported for what is

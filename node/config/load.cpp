@@ -11,6 +11,7 @@
 #include "node/config/decryption.h"
 #include "node/config/discovery.h"
 #include "node/config/erl_args.h"
+#include "node/config/examined_config.h"
 #include "node/config/formats/conf_file.h"
 #include "node/config/formats/log_format.h"
 #include "node/config/formats/text_file.h"
@@ -50,26 +51,29 @@ class Loader {
   Loader(const EnvView& env, const FileSystem& files, NodeEnv node_env)
       : env_(env), files_(files), out_(std::move(node_env)) {}
 
-  Result<Config> run(const std::vector<Override>& overrides);
+  ExaminedConfig run(const std::vector<Override>& overrides);
 
  private:
+  void note(const Result<void>& done) {
+    if (!done) faults_.push_back(done.error());
+  }
   Result<void> read_main_file();
   Result<void> read_conf(const std::string& path);
   Result<void> read_terms(const std::string& path);
-  Result<void> apply(const std::string& key, const std::string& value, const Origin& origin);
-  Result<void> apply_variables();
+  void apply(const std::string& key, const std::string& value, const Origin& origin);
+  void apply_variables();
   Result<void> apply_image_variables();
-  Result<void> apply_erlang_arguments();
-  Result<void> apply_terms(const AdvancedText& text, const Origin* origin);
+  Result<void> apply_erlang_arguments(const VariableValue& given);
+  void apply_terms(const AdvancedText& text, const Origin* origin);
   Result<void> apply_legacy_listener();
   std::string listeners_given() const;
-  Result<void> apply_log_levels(const std::string& spec, const Origin& origin);
+  void apply_log_levels(const std::string& spec, const Origin& origin);
   std::vector<std::string> further_files() const;
-  Result<void> check();
+  void check();
   void check_variables();
   Result<void> check_discovery() const;
-  Result<void> check_plugins();
-  Result<void> check_backends();
+  void check_plugins();
+  void check_backends();
   std::string origin_of(std::string_view key) const;
   void no_effect(std::string line);
   void tell_without_effect();
@@ -77,16 +81,17 @@ class Loader {
   const EnvView& env_;
   const FileSystem& files_;
   Config out_;
+  std::vector<Error> faults_;
   std::set<std::string> foreign_seen_;
   std::vector<UnreadSetting> unread_, legacy_tls_options_;
   std::vector<std::string> without_effect_;  ///< what was asked for and does nothing here, each once
 };
 
-Result<void> Loader::apply(const std::string& key, const std::string& value, const Origin& origin) {
+void Loader::apply(const std::string& key, const std::string& value, const Origin& origin) {
   const OptionSpec* spec = find_option(key);
   if (key.starts_with(kLegacyTlsPrefix)) {
     legacy_tls_options_.push_back({key, value, origin});
-    return {};
+    return;
   }
   if (spec == nullptr) {
     for (const auto& foreign : foreign_prefixes()) {
@@ -106,7 +111,7 @@ Result<void> Loader::apply(const std::string& key, const std::string& value, con
         no_effect(fmt::format("{}: {}* configures {}, which this server does not have", origin.text(),
                                    foreign.prefix, foreign.feature));
       }
-      return {};
+      return;
     }
   }
   std::string taken = key == "frame_max" && value == "0" ? "128MiB" : value;
@@ -116,25 +121,24 @@ Result<void> Loader::apply(const std::string& key, const std::string& value, con
                           spec->unit[0] == '\0' ? "" : " ", spec->unit));
   }
   auto done = out_.set(key, taken, origin);
-  if (!done) return make_error(done.error().code, origin.text() + ": " + done.error().text);
+  if (!done) return note(make_error(done.error().code, origin.text() + ": " + done.error().text));
   if (spec->state == OptionState::accepted) no_effect(fmt::format("{}: {}. {}", origin.text(), spec->key, spec->doc));
   if (key == "warren.confirm_after" && (value == "leader" || value == "majority-memory"))
     no_effect(fmt::format("{}: {} = {} means majority-disc: a message is confirmed when a majority of the "
                           "copies has it on disc", origin.text(), key, value));
-  return {};
 }
 
 Result<void> Loader::read_conf(const std::string& path) {
   auto text = read_text(files_, path);
   if (!text) return text.error();
-  auto parsed = parse_conf(text.value(), path, env_);
+  auto parsed = parse_conf(text.value(), path, env_, &faults_);
   if (!parsed) return parsed.error();
   out_.add_file(path);
-  for (const auto& note : parsed.value().notes) out_.warn(note);
+  for (const auto& line : parsed.value().notes) out_.warn(line);
   for (const auto& line : parsed.value().lines) {
     const auto value = plain_conf_value(find_option(line.key), line.value, out_.env().advanced_config_file, files_);
-    if (!value) return make_error(value.error().code, line.where() + ": " + value.error().text);
-    if (auto done = apply(line.key, *value, Origin{OriginKind::file, line.where()}); !done) return done;
+    if (value) apply(line.key, *value, Origin{OriginKind::file, line.where()});
+    else note(make_error(value.error().code, line.where() + ": " + value.error().text));
   }
   return {};
 }
@@ -142,29 +146,29 @@ Result<void> Loader::read_conf(const std::string& path) {
 Result<void> Loader::read_terms(const std::string& path) {
   auto text = read_text(files_, path);
   if (!text) return text.error();
-  auto parsed = parse_advanced(text.value(), path, [this](const std::string& name) { return files_.read(name); });
+  auto parsed = parse_advanced(text.value(), path, [this](const std::string& name) { return files_.read(name); }, &faults_);
   if (!parsed) return parsed.error();
   out_.add_file(path);
-  return apply_terms(*parsed, nullptr);
+  apply_terms(*parsed, nullptr);
+  return {};
 }
 
 /// Without an `origin` each line has that of its file.
-Result<void> Loader::apply_terms(const AdvancedText& text, const Origin* origin) {
-  for (const auto& note : text.notes) no_effect(note);
+void Loader::apply_terms(const AdvancedText& text, const Origin* origin) {
+  for (const auto& line : text.notes) no_effect(line);
   for (const auto& pattern : text.replaces) {
     out_.clear_all(pattern);
     out_.unset(pattern.substr(0, pattern.find(".$")));
   }
   for (const auto& line : text.lines)
-    if (auto done = apply(line.key, line.value, origin ? *origin : Origin{OriginKind::file, line.where()}); !done) return done;
-  return {};
+    apply(line.key, line.value, origin ? *origin : Origin{OriginKind::file, line.where()});
 }
 
 Result<void> Loader::apply_legacy_listener() {
   const auto settings = legacy_listener_settings(out_, legacy_tls_options_);
   if (!settings) return settings.error();
   for (const auto& setting : *settings)
-    if (auto done = apply(setting.key, setting.value, setting.origin); !done) return done;
+    apply(setting.key, setting.value, setting.origin);
   if (out_.get_bool("management.listener.ssl")) return {};
   for (const auto& option : legacy_tls_options_) no_effect(fmt::format("{}: {}. The listener has no TLS", option.origin.text(), option.key));
   if (out_.has_value("management.listener.port") && out_.get_int("management.listener.port") != out_.get_int("management.tcp.port"))
@@ -213,7 +217,7 @@ std::vector<std::string> Loader::further_files() const {
 }
 
 /// RABBITMQ_LOG: `debug`, `connection=debug`, `+color`, `+json`, separated by commas.
-Result<void> Loader::apply_log_levels(const std::string& spec, const Origin& origin) {
+void Loader::apply_log_levels(const std::string& spec, const Origin& origin) {
   for (const auto& item : split_list(spec, ',')) {
     std::string key = "log.default.level";
     std::string value = item;
@@ -222,7 +226,7 @@ Result<void> Loader::apply_log_levels(const std::string& spec, const Origin& ori
       value = item == "+color" ? "on" : "off";
     } else if (item == "+json" || item == "-json") {
       const std::string form = item == "+json" ? "json" : "plaintext";
-      if (auto done = apply("log.file.formatter", form, origin); !done) return done.error();
+      apply("log.file.formatter", form, origin);
       key = "log.console.formatter";
       value = form;
     } else if (item.starts_with('+') || item.starts_with('-')) {
@@ -232,23 +236,20 @@ Result<void> Loader::apply_log_levels(const std::string& spec, const Origin& ori
       key = "log." + item.substr(0, equals) + ".level";
       value = item.substr(equals + 1);
     }
-    if (auto done = apply(key, value, origin); !done) return done.error();
+    apply(key, value, origin);
   }
-  return {};
 }
 
 /// What people gave to Erlang's command line, which is stronger than all files.
-Result<void> Loader::apply_erlang_arguments() {
-  for (const VariableValue& given : out_.env().erlang_arguments) {
-    auto parsed = parse_erlang_arguments(given.value, given.origin.text());
-    if (!parsed) return parsed.error();
-    if (parsed->tls_between_nodes && !look_up(env_, out_.env(), "RABBITMQ_CLUSTER_TLS_CERTFILE"))
-      return make_error(Errc::unsupported, given.origin.text() + ": -proto_dist asks for TLS between nodes. Set "
-                        "RABBITMQ_CLUSTER_TLS_CACERTFILE, RABBITMQ_CLUSTER_TLS_CERTFILE and RABBITMQ_CLUSTER_TLS_KEYFILE");
-    for (const auto& argument : parsed->ignored)
-      no_effect(fmt::format("{}: {}. There is no Erlang runtime", given.origin.text(), argument));
-    if (auto done = apply_terms(parsed->settings, &given.origin); !done) return done;
-  }
+Result<void> Loader::apply_erlang_arguments(const VariableValue& given) {
+  auto parsed = parse_erlang_arguments(given.value, given.origin.text());
+  if (!parsed) return parsed.error();
+  if (parsed->tls_between_nodes && !look_up(env_, out_.env(), "RABBITMQ_CLUSTER_TLS_CERTFILE"))
+    return make_error(Errc::unsupported, given.origin.text() + ": -proto_dist asks for TLS between nodes. Set "
+                      "RABBITMQ_CLUSTER_TLS_CACERTFILE, RABBITMQ_CLUSTER_TLS_CERTFILE and RABBITMQ_CLUSTER_TLS_KEYFILE");
+  for (const auto& argument : parsed->ignored)
+    no_effect(fmt::format("{}: {}. There is no Erlang runtime", given.origin.text(), argument));
+  apply_terms(parsed->settings, &given.origin);
   return {};
 }
 
@@ -257,7 +258,7 @@ Result<void> Loader::apply_image_variables() {
   if (!settings) return settings.error();
   for (const auto& setting : *settings) {
     if (setting.key == "vm_memory_high_watermark.relative") out_.unset("vm_memory_high_watermark.absolute");
-    if (auto done = apply(setting.key, setting.value, setting.origin); !done) return done.error();
+    apply(setting.key, setting.value, setting.origin);
   }
   return {};
 }
@@ -268,7 +269,7 @@ std::string Loader::listeners_given() const {
   return origin_of(all.empty() ? "listeners.tcp" : all.front().second.key);
 }
 
-Result<void> Loader::apply_variables() {
+void Loader::apply_variables() {
   const NodeEnv& node = out_.env();
   const bool in_files = out_.is_given("listeners.tcp") || !out_.get_all("listeners.tcp.$name").empty();
   if (node.listener_from_env && in_files) {  // as with RabbitMQ, where the variables are the file's defaults
@@ -277,17 +278,11 @@ Result<void> Loader::apply_variables() {
     const std::string address =
         node.node_ip_address.empty() ? "" : "[" + node.node_ip_address + "]:";
     const std::string value = address + std::to_string(node.node_port);
-    if (auto done = apply("listeners.tcp.default", value, node.listener_origin); !done) {
-      return done.error();
-    }
+    apply("listeners.tcp.default", value, node.listener_origin);
   }
   if (node.dist_port_from_env) {
     const VariableValue* port = node.variable("DIST_PORT");
-    if (auto done = apply("distribution.listener.port_range.min", std::to_string(node.dist_port),
-                          port->origin);
-        !done) {
-      return done.error();
-    }
+    apply("distribution.listener.port_range.min", std::to_string(node.dist_port), port->origin);
   }
   for (const char* name :
        {"DEFAULT_USER", "DEFAULT_PASS", "DEFAULT_VHOST", "LOG_BASE"}) {
@@ -299,22 +294,18 @@ Result<void> Loader::apply_variables() {
     }
     const std::string value =
         std::string_view{name} == "DEFAULT_PASS" ? node.default_pass : given->value;
-    if (auto done = apply(key, value, given->origin); !done) return done.error();
+    apply(key, value, given->origin);
   }
   if (node.logs_from_env) {
     if (node.logs == "-" || node.logs == "-stderr") {
-      if (auto done = apply("log.console", "true", node.logs_origin); !done) return done.error();
-      if (auto done =
-              apply("log.console.stdio", node.logs == "-" ? "stdout" : "stderr", node.logs_origin);
-          !done) {
-        return done.error();
-      }
-      if (auto done = apply("log.file", "false", node.logs_origin); !done) return done.error();
-    } else if (auto done = apply("log.file", node.logs, node.logs_origin); !done) {
-      return done.error();
+      apply("log.console", "true", node.logs_origin);
+      apply("log.console.stdio", node.logs == "-" ? "stdout" : "stderr", node.logs_origin);
+      apply("log.file", "false", node.logs_origin);
+    } else {
+      apply("log.file", node.logs, node.logs_origin);
     }
   }
-  return apply_log_levels(node.log_levels, node.log_levels_origin);
+  apply_log_levels(node.log_levels, node.log_levels_origin);
 }
 
 std::string Loader::origin_of(std::string_view key) const {
@@ -325,35 +316,35 @@ std::string Loader::origin_of(std::string_view key) const {
 }
 
 /// Refuses values that are right each by itself and wrong together.
-Result<void> Loader::check() {
-  const auto wrong = [](std::string text) {
-    return make_error(Errc::invalid_argument, std::move(text));
+void Loader::check() {
+  const auto wrong = [this](std::string text) {
+    faults_.push_back(make_error(Errc::invalid_argument, std::move(text)));
   };
   if (out_.get_int("initial_frame_max") > out_.get_int("frame_max")) {
-    return wrong(fmt::format("{} is above {}: the first frames may not be larger than all others",
-                             origin_of("initial_frame_max"), origin_of("frame_max")));
+    wrong(fmt::format("{} is above {}: the first frames may not be larger than all others",
+                      origin_of("initial_frame_max"), origin_of("frame_max")));
   }
   if (out_.get_int("warren.lease") >= out_.get_int("warren.suspect_min")) {
-    return wrong(fmt::format("{} must be less than {}: two leaders could act at once",
-                             origin_of("warren.lease"), origin_of("warren.suspect_min")));
+    wrong(fmt::format("{} must be less than {}: two leaders could act at once",
+                      origin_of("warren.lease"), origin_of("warren.suspect_min")));
   }
   if (out_.get_int("warren.suspect_min") > out_.get_int("warren.suspect_max")) {
-    return wrong(fmt::format("{} is above {}", origin_of("warren.suspect_min"),
-                             origin_of("warren.suspect_max")));
+    wrong(fmt::format("{} is above {}", origin_of("warren.suspect_min"),
+                      origin_of("warren.suspect_max")));
   }
   if (out_.get_int("warren.peer_heartbeat") * 2 > out_.get_int("warren.suspect_min")) {
-    return wrong(fmt::format("{} must be at least twice {}: otherwise one late heartbeat would make a node count as "
-                             "down",
-                             origin_of("warren.suspect_min"), origin_of("warren.peer_heartbeat")));
+    wrong(fmt::format("{} must be at least twice {}: otherwise one late heartbeat would make a node count as "
+                      "down",
+                      origin_of("warren.suspect_min"), origin_of("warren.peer_heartbeat")));
   }
   if (out_.get_int("warren.fsync_transfer") > out_.get_int("warren.fsync_deadline")) {
-    return wrong(fmt::format("{} is above {}", origin_of("warren.fsync_transfer"),
-                             origin_of("warren.fsync_deadline")));
+    wrong(fmt::format("{} is above {}", origin_of("warren.fsync_transfer"),
+                      origin_of("warren.fsync_deadline")));
   }
   const std::string rotation = out_.get_string("log.file.rotation.date");
   if (!rotation.empty() && !parse_rotation_date(rotation)) {
-    return wrong(fmt::format("{}: '{}' is not of the form $D0, $H, $W0, $W5D16, $M1 or $M1D16",
-                             origin_of("log.file.rotation.date"), rotation));
+    wrong(fmt::format("{}: '{}' is not of the form $D0, $H, $W0, $W5D16, $M1 or $M1D16",
+                      origin_of("log.file.rotation.date"), rotation));
   }
   std::string tls_key;
   for (const auto& [name, entry] : out_.get_all("listeners.ssl.$name")) {
@@ -362,7 +353,7 @@ Result<void> Loader::check() {
   if (!tls_key.empty()) {
     for (const char* needed : {"ssl_options.certfile", "ssl_options.keyfile"}) {
       if (!out_.has_value(needed)) {
-        return wrong(fmt::format("{} needs {}, which is not set", origin_of(tls_key), needed));
+        wrong(fmt::format("{} needs {}, which is not set", origin_of(tls_key), needed));
       }
     }
   }
@@ -371,13 +362,13 @@ Result<void> Loader::check() {
     for (const char* needed : {"management.ssl.certfile", "management.ssl.keyfile"}) {
       if (!own) break;
       if (out_.has_value(needed)) continue;
-      return wrong(fmt::format("{} needs {}, which is not set", origin_of(given), needed));
+      wrong(fmt::format("{} needs {}, which is not set", origin_of(given), needed));
     }
   }
   if (!tls_key.empty() && out_.get_bool("ssl_options.fail_if_no_peer_cert") &&
       out_.get_string("ssl_options.verify") == "verify_none") {
-    return wrong(fmt::format("{} = true needs ssl_options.verify = verify_peer",
-                             origin_of("ssl_options.fail_if_no_peer_cert")));
+    wrong(fmt::format("{} = true needs ssl_options.verify = verify_peer",
+                      origin_of("ssl_options.fail_if_no_peer_cert")));
   }
   const bool checks_lists = out_.get_string("ssl_options.crl_check") != "false";
   if (checks_lists && out_.get_string("ssl_options.verify") == "verify_none")
@@ -385,7 +376,7 @@ Result<void> Loader::check() {
               " does not apply to AMQP, MQTT, STOMP and stream clients without ssl_options.verify = verify_peer");
   if (const std::string source = first_given(out_, "ssl_options.crl_sources."); !source.empty() && !checks_lists)
     no_effect(origin_of(source) + ". Revocation lists are read only with ssl_options.crl_check");
-  return check_revocation_settings(out_);
+  note(check_revocation_settings(out_));
 }
 
 void Loader::no_effect(std::string line) {
@@ -430,66 +421,68 @@ Result<void> Loader::check_discovery() const {
 
 /// The plugins that are to run, read before anything starts: a file that says something else than its
 /// writer meant must not pass for an empty one.
-Result<void> Loader::check_plugins() {
+void Loader::check_plugins() {
   const NodeEnv& node = out_.env();
   std::set<std::string> names;
   if (node.enabled_plugins) {
     names.insert(node.enabled_plugins->begin(), node.enabled_plugins->end());
   } else {
     auto read = read_enabled_plugins(node.enabled_plugins_file, files_);
-    if (!read) return read.error();
-    names = std::move(*read);
+    if (read) names = std::move(*read);
+    else note(read.error());
   }
   for (const auto& plugin : plugins_without_effect(names)) no_effect("plugin " + plugin);
   if (!with_dependencies(names).contains("rabbitmq_shovel") && !out_.get_all("shovel.static.$name").empty())
     no_effect("static shovels run only while the plugin rabbitmq_shovel is enabled");
-  return check_protection(out_, unread_, names);
+  for (const Error& fault : protection_faults(out_, unread_, names)) note(fault);
 }
 
 /// Who may let people in must be plain: a backend that is not here is left out, never stood in for.
-Result<void> Loader::check_backends() {
-  if (auto chain = check_login_settings(out_); !chain) return chain;
+void Loader::check_backends() {
+  note(check_login_settings(out_));
   const auto known = known_auth_backends(out_);
-  if (std::find(known.begin(), known.end(), "oauth2") == known.end()) return {};
-  return check_oauth_settings(out_);
+  if (std::find(known.begin(), known.end(), "oauth2") != known.end()) note(check_oauth_settings(out_));
 }
 
-Result<Config> Loader::run(const std::vector<Override>& overrides) {
-  for (const auto& note : out_.env().notes) out_.warn(note);
+ExaminedConfig Loader::run(const std::vector<Override>& overrides) {
+  for (const auto& line : out_.env().notes) out_.warn(line);
   check_variables();
-  if (auto done = read_main_file(); !done) return done.error();
-  for (const auto& path : further_files()) {
-    if (auto done = read_conf(path); !done) return done.error();
-  }
+  note(read_main_file());
+  for (const auto& path : further_files()) note(read_conf(path));
   const std::string& advanced = out_.env().advanced_config_file;
   for (const auto& path : {advanced, advanced + ".config"}) {
     if (!files_.exists(path) || files_.is_directory(path)) continue;
-    if (auto done = read_terms(path); !done) return done.error();
+    note(read_terms(path));
     break;
   }
-  if (auto done = apply_image_variables(); !done) return done.error();
-  if (auto done = apply_variables(); !done) return done.error();
-  if (auto done = apply_erlang_arguments(); !done) return done.error();
-  for (const auto& [key, value] : overrides) {
-    if (auto done = apply(key, value, Origin{OriginKind::command, "line"}); !done) {
-      return done.error();
-    }
-  }
-  if (auto done = apply_legacy_listener(); !done) return done.error();
-  if (auto done = check(); !done) return done.error();
-  if (auto done = check_discovery(); !done) return done.error();
-  if (auto done = check_backends(); !done) return done.error();
-  if (auto done = check_plugins(); !done) return done.error();
-  if (auto done = set_implied_options(out_); !done) return done.error();
+  note(apply_image_variables());
+  apply_variables();
+  for (const VariableValue& given : out_.env().erlang_arguments) note(apply_erlang_arguments(given));
+  for (const auto& [key, value] : overrides) apply(key, value, Origin{OriginKind::command, "line"});
+  note(apply_legacy_listener());
+  check();
+  note(check_discovery());
+  check_backends();
+  check_plugins();
+  note(set_implied_options(out_));
   tell_without_effect();
-  return std::move(out_);
+  std::set<std::string> seen;
+  std::erase_if(faults_, [&seen](const Error& fault) { return !seen.insert(fault.text).second; });
+  return {std::move(out_), std::move(faults_)};
 }
 
 }  // namespace
 
+ExaminedConfig examine_config(const EnvView& env, const FileSystem& files, NodeEnv node_env,
+                              const std::vector<Override>& overrides) {
+  return Loader{env, files, std::move(node_env)}.run(overrides);
+}
+
 Result<Config> load_config(const EnvView& env, const FileSystem& files, NodeEnv node_env,
                            const std::vector<Override>& overrides) {
-  return Loader{env, files, std::move(node_env)}.run(overrides);
+  ExaminedConfig examined = examine_config(env, files, std::move(node_env), overrides);
+  if (!examined.faults.empty()) return examined.faults.front();
+  return std::move(examined.config);
 }
 
 Result<Config> load_this_config(const std::vector<Override>& overrides,

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cctype>
 #include <sstream>
 
@@ -10,10 +11,6 @@
 
 namespace warren::config {
 namespace {
-
-Error bad_file(std::string_view why) {
-  return make_error(Errc::invalid_argument, fmt::format("not a list of plug-in names: {}", why));
-}
 
 bool name_character(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_' || c == '@';
@@ -125,6 +122,11 @@ Result<std::set<std::string>> parse_enabled_plugins(std::string_view text) {
         return;
       }
     }
+  };
+  const auto bad_file = [&](std::string_view why) {
+    const std::string_view before = text.substr(0, std::min(at, text.find_last_not_of(" \t\r\n")));
+    return make_error(Errc::invalid_argument, fmt::format("not a list of plug-in names: {} (line {})", why,
+                                                          1 + std::ranges::count(before, '\n')));
   };
   skip();
   if (at == text.size()) return names;

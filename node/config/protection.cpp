@@ -187,24 +187,25 @@ std::string fault_of_entry(const Config& config, const Entry& entry,
 
 }  // namespace
 
-Result<void> check_protection(const Config& config, const std::vector<UnreadSetting>& unread,
+std::vector<Error> protection_faults(const Config& config, const std::vector<UnreadSetting>& unread,
                               const std::set<std::string>& plugins) {
   const auto refusal = [](const Origin& origin, const std::string& key, const std::string& fault) {
     return make_error(Errc::unsupported, fmt::format("{}: {}: {}", origin.text(), key, fault));
   };
+  std::vector<Error> faults;
   for (const UnreadSetting& setting : unread)
     if (const std::string fault = fault_of_unread(config, setting, plugins); !fault.empty())
-      return refusal(setting.origin, setting.key, fault);
+      faults.push_back(refusal(setting.origin, setting.key, fault));
   for (const Entry& entry : config.entries()) {
     if (entry.origin.kind == OriginKind::default_value) continue;
     if (const std::string fault = fault_of_entry(config, entry, plugins); !fault.empty())
-      return refusal(entry.origin, entry.key, fault);
+      faults.push_back(refusal(entry.origin, entry.key, fault));
   }
   if (std::ranges::count(known_auth_backends(config), "ldap") > 0)
-    if (const auto backend = make_ldap_settings(config); !backend) return backend.error();
+    if (const auto backend = make_ldap_settings(config); !backend) faults.push_back(backend.error());
   if (std::ranges::count(known_auth_backends(config), "http") > 0)
-    if (const auto backend = make_http_auth_settings(config); !backend) return backend.error();
-  return {};
+    if (const auto backend = make_http_auth_settings(config); !backend) faults.push_back(backend.error());
+  return faults;
 }
 
 Result<void> set_implied_options(Config& config) {

@@ -17,9 +17,8 @@ struct UnreadSetting {
   Origin origin;
 };
 
-/// `plugins` are the enabled ones.
-/// Errors: unsupported, with the origin and the key of the setting.
-Result<void> check_protection(const Config& config, const std::vector<UnreadSetting>& unread,
+/// `plugins` are the enabled ones. Each error has the origin and the key of its setting.
+std::vector<Error> protection_faults(const Config& config, const std::vector<UnreadSetting>& unread,
                               const std::set<std::string>& plugins);
 
 /// Sets the options that follow from others: room for a token in the first frame, the lower of the

@@ -91,9 +91,38 @@ Result<std::string> multi_line_value(std::string_view& text, int& number, const 
   return make_error(Errc::invalid_argument, where + ": the ''' of the value is never closed");
 }
 
+/// Adds the setting of `line`. A value of several lines is taken from `text` and counted in `number`.
+Result<void> read_setting(std::string_view line, std::string_view& text, int& number, const std::string& file,
+                          const EnvView& env, ConfText& out) {
+  const std::string where = file + ":" + std::to_string(number);
+  const std::size_t equals = line.find('=');
+  if (equals == std::string_view::npos) {
+    return make_error(Errc::invalid_argument,
+                      fmt::format("{}: '{}' is not of the form key = value", where, line));
+  }
+  const std::string_view key = trim_spaces(line.substr(0, equals));
+  if (key.empty() || !std::all_of(key.begin(), key.end(), key_char)) {
+    return make_error(Errc::invalid_argument, fmt::format("{}: '{}' is not a key", where, key));
+  }
+  const int first_line = number;
+  auto value = trim_spaces(line.substr(equals + 1)) == "'''" ? multi_line_value(text, number, where)
+                                                             : value_of(line.substr(equals + 1), where, out.notes);
+  if (!value) return value.error();
+  // The prefix of scopes is the one value that may be empty, written as ''.
+  const bool empty_prefix = key.ends_with(".scope_prefix") && trim_spaces(line.substr(equals + 1)).starts_with("''");
+  if (value.value().empty() && !empty_prefix) {
+    return make_error(Errc::invalid_argument, fmt::format("{}: {} has no value", where, key));
+  }
+  auto final_value = substitute(value.value(), where, env);
+  if (!final_value) return final_value.error();
+  out.lines.push_back({std::string{key}, std::move(final_value.value()), file, first_line});
+  return {};
+}
+
 }  // namespace
 
-Result<ConfText> parse_conf(std::string_view text, const std::string& file, const EnvView& env) {
+Result<ConfText> parse_conf(std::string_view text, const std::string& file, const EnvView& env,
+                            std::vector<Error>* faults) {
   ConfText out;
   int number = 0;
   while (!text.empty()) {
@@ -102,28 +131,9 @@ Result<ConfText> parse_conf(std::string_view text, const std::string& file, cons
     const std::string_view line = trim_spaces(text.substr(0, cut));
     text = cut == std::string_view::npos ? std::string_view{} : text.substr(cut + 1);
     if (line.empty() || line.starts_with('#')) continue;
-    const std::string where = file + ":" + std::to_string(number);
-    const std::size_t equals = line.find('=');
-    if (equals == std::string_view::npos) {
-      return make_error(Errc::invalid_argument,
-                        fmt::format("{}: '{}' is not of the form key = value", where, line));
-    }
-    const std::string_view key = trim_spaces(line.substr(0, equals));
-    if (key.empty() || !std::all_of(key.begin(), key.end(), key_char)) {
-      return make_error(Errc::invalid_argument, fmt::format("{}: '{}' is not a key", where, key));
-    }
-    const int first_line = number;
-    auto value = trim_spaces(line.substr(equals + 1)) == "'''" ? multi_line_value(text, number, where)
-                                                               : value_of(line.substr(equals + 1), where, out.notes);
-    if (!value) return value.error();
-    // The prefix of scopes is the one value that may be empty, written as ''.
-    const bool empty_prefix = key.ends_with(".scope_prefix") && trim_spaces(line.substr(equals + 1)).starts_with("''");
-    if (value.value().empty() && !empty_prefix) {
-      return make_error(Errc::invalid_argument, fmt::format("{}: {} has no value", where, key));
-    }
-    auto final_value = substitute(value.value(), where, env);
-    if (!final_value) return final_value.error();
-    out.lines.push_back({std::string{key}, std::move(final_value.value()), file, first_line});
+    const auto done = read_setting(line, text, number, file, env, out);
+    if (!done && faults == nullptr) return done.error();
+    if (!done) faults->push_back(done.error());
   }
   return out;
 }

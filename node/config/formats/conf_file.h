@@ -30,6 +30,8 @@ struct ConfText {
 /// replaced
 ///         by that environment variable.
 /// Errors: invalid_argument naming file and line: no `=`, empty key or value, unset variable.
-Result<ConfText> parse_conf(std::string_view text, const std::string& file, const EnvView& env);
+///         With `faults`, a faulty line is added there and left out instead.
+Result<ConfText> parse_conf(std::string_view text, const std::string& file, const EnvView& env,
+                            std::vector<Error>* faults = nullptr);
 
 }  // namespace warren::config
