@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json/serialize.hpp>
 
 #include "base/feature_list.h"
@@ -15,6 +16,7 @@
 #include "node/access/patterns.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/documents.h"
 #include "node/broker/definitions/exact_arguments.h"
 #include "node/broker/definitions/former_arguments.h"
 #include "node/broker/definitions/imported_level.h"
@@ -66,19 +68,25 @@ Def without_inert_mark(Def def) {
   return def;
 }
 
+struct ParsedDocument {
+  const DefinitionsDocument& source;
+  json::object content;
+  metadata::CompatLevel queue_level{metadata::CompatLevel::v3_10};  ///< unless a queue names its own
+};
+
+Error in_document(const DefinitionsDocument& document, Error error) {
+  if (!document.name.empty()) error.text = document.name + ": " + error.text;
+  return error;
+}
+
 class Importer {
  public:
-  Importer(const json::object& document, const metadata::Catalogue& catalogue,
-           const ImportOptions& options)
-      : document_(document), work_(catalogue), options_(options) {}
+  Importer(const metadata::Catalogue& catalogue, const ImportOptions& options,
+           const DocumentRules& rules)
+      : work_(catalogue), options_(options), rules_(rules) {}
 
   /// In an order in which each object finds what it refers to.
-  Result<std::vector<metadata::Command>> run() {
-    struct Section {
-      const char* key;
-      Result<void> (Importer::*take)(Fields&);
-      bool of_cluster;  // not part of one vhost's document
-    };
+  Result<Statements> run(std::span<ParsedDocument> documents) {
     static constexpr Section kSections[] = {
         {"users", &Importer::user, true},
         {"vhosts", &Importer::vhost, true},
@@ -90,69 +98,125 @@ class Importer {
         {"exchanges", &Importer::exchange, false},
         {"queues", &Importer::queue, false},
         {"bindings", &Importer::binding, false}};
-    if (auto ok = take_level(); !ok) return ok.error();
+    for (ParsedDocument& one : documents) {
+      current_ = &one;
+      Result<void> ok = rules_.describes_state ? check_lists(kSections) : Result<void>();
+      if (ok) ok = take_level();
+      if (!ok) return in_document(one.source, ok.error());
+    }
     for (const auto& [key, take, of_cluster] : kSections) {
       if (of_cluster && !options_.vhost.empty()) continue;
-      if (auto ok = each(key, take); !ok) return ok.error();
+      for (ParsedDocument& one : documents) {
+        current_ = &one;
+        if (auto ok = each(key, take); !ok) return in_document(one.source, ok.error());
+      }
     }
-    return std::move(commands_);
+    return std::move(stated_);
   }
 
-  /// The list and the item that run() could not take; no list when it was none of them.
-  const std::pair<std::string_view, std::size_t>& fault() const { return fault_; }
-
  private:
+  struct Section {
+    const char* key;
+    Result<void> (Importer::*take)(Fields&);
+    bool of_cluster;  // not part of one vhost's document
+  };
+
+  const json::object& document() const { return current_->content; }
+
+  Result<void> check_lists(std::span<const Section> sections) const {
+    std::string unknown;
+    bool has_list = false;
+    for (const auto& field : document()) {
+      const std::string_view key = field.key();
+      const json::array* list = field.value().if_array();
+      if (std::ranges::any_of(sections, [key](const Section& one) { return key == one.key; }))
+        has_list = true;
+      else if (list != nullptr && !list->empty() && list->front().is_object() && key != "limits")
+        unknown = key;
+    }
+    if (!unknown.empty())
+      return make_error(Errc::invalid_argument,
+                        fmt::format("'{}' is not a list of definitions; check its spelling", unknown));
+    if (has_list) return {};
+    return make_error(Errc::invalid_argument,
+                      "the document defines nothing, because it has no list such as 'queues'");
+  }
+
   Result<void> take_level() {
     ImportedLevel level =
-        imported_level(document_, work_, options_.vhost.empty() && !options_.keeps_level);
-    queue_level_ = level.of_queues;
+        imported_level(document(), work_, options_.vhost.empty() && !options_.keeps_level);
+    current_->queue_level = level.of_queues;
     if (options_.left_out && !level.warning.empty())
       options_.left_out->push_back(std::move(level.warning));
     if (!level.of_cluster) return {};
     metadata::PutCluster put;
     put.def.choose_level(*level.of_cluster);
-    return emit(Fields(document_, "the compatibility level"), std::move(put));
+    return emit(Fields(document(), "the compatibility level"), std::move(put));
   }
 
   Result<void> each(const char* key, Result<void> (Importer::*take)(Fields&)) {
-    const json::value* section = document_.if_contains(key);
+    const json::value* section = document().if_contains(key);
     if (section == nullptr || section->is_null() || *section == json::value(json::object()))
       return {};
     const auto* list = section->if_array();
     if (list == nullptr)
       return make_error(Errc::invalid_argument, fmt::format("'{}' is not a list", key));
+    stated_.lists.insert(key);
     for (std::size_t i = 0; i < list->size(); ++i) {
       const auto* object = (*list)[i].if_object();
       std::string what = fmt::format("{}[{}]", key, i);
       if (object == nullptr) return make_error(Errc::invalid_argument, what + " is not an object");
       Fields fields(*object, std::move(what));
-      if (auto ok = (this->*take)(fields); !ok) {
-        if (options_.refused) {
-          options_.refused->push_back(ok.error().text);
-          continue;
-        }
-        fault_ = {key, i};
-        return ok;
-      }
+      const auto ok = (this->*take)(fields);
+      if (ok) continue;
+      if (!options_.refused) return with_place(ok.error(), key, i);
+      options_.refused->push_back(ok.error().text);
     }
     return {};
+  }
+
+  /// A document of several lines is what somebody wrote: they look for the place.
+  Error with_place(Error error, const char* list, std::size_t index) const {
+    if (const std::string& text = current_->source.text; text.find('\n') != std::string::npos)
+      error.text += fmt::format(" ({})", strict_json(text).place_of_item(list, index));
+    return error;
+  }
+
+  /// Reads a queue or an exchange. One that exists is left as it is, so it causes no warning, and
+  /// its fault does not fail an import.
+  template <class Declare, class Def>
+  Result<void> declare(const Fields& fields, Def def, bool exists,
+                       Result<void> (Importer::*read)(const Fields&, Def&)) {
+    const std::size_t warnings = options_.left_out ? options_.left_out->size() : 0;
+    const Result<void> ok = (this->*read)(fields, def);
+    if (!exists) return ok ? emit(fields, Declare{std::move(def)}) : ok;
+    if (options_.left_out) options_.left_out->resize(warnings);
+    if (ok)
+      stated_.restated.emplace_back(Declare{std::move(def)});
+    else
+      stated_.faults.push_back(ok.error().text);
+    return rules_.describes_state ? ok : Result<void>();
   }
 
   /// Tries the command on the copy, and keeps it if it changed something.
   Result<void> emit(const Fields& of, metadata::Command command) {
     // An export names its broker's version, and marks the policies that limit classic queues.
     if (auto* put = std::get_if<metadata::PutPolicy>(&command)) {
-      const bool is_export = level_of_document(document_) || document_.contains(kLimitsClassicQueuesField);
+      const bool is_export = level_of_document(document()) || document().contains(kLimitsClassicQueuesField);
       mark_classic_limit(put->def, work_, put->def.limits_classic_queues || !is_export);
     }
     auto applied = work_.apply(command);
     if (!applied)
       return make_error(applied.error().code,
                         fmt::format("{}: {}", of.what(), applied.error().text));
-    if (!applied->changed) return {};
+    if (!applied->changed) return restate(std::move(command));
     if (auto admitted = check_admission(command, work_); !admitted)
       return named(of, admitted.error());
-    commands_.push_back(std::move(command));
+    stated_.needed.push_back(std::move(command));
+    return {};
+  }
+  Result<void> restate(metadata::Command command) {
+    stated_.restated.push_back(std::move(command));
     return {};
   }
   Error named(const Fields& of, const Error& error) const {
@@ -161,7 +225,8 @@ class Importer {
 
   Result<std::string> vhost_of(const Fields& fields) const {
     if (!options_.vhost.empty()) return options_.vhost;
-    return fields.text("vhost");
+    return rules_.default_vhost.empty() ? fields.text("vhost")
+                                        : fields.text("vhost", rules_.default_vhost);
   }
   /// Name and vhost of an object, and from then on errors call it by them.
   Result<void> identify(Fields& fields, const char* kind, std::string& vhost, std::string& name) {
@@ -189,6 +254,9 @@ class Importer {
     }
     if (fields.find("password") != nullptr) {
       if (auto ok = plain_password(fields, existing, def); !ok) return ok;
+    } else if (rules_.describes_state && existing != nullptr && !fields.find("password_hash")) {
+      def.password_hash = existing->password_hash;
+      def.hashing_algorithm = existing->hashing_algorithm;
     } else {
       WARREN_TAKE(def.password_hash, fields.text("password_hash", ""));
       WARREN_TAKE(def.hashing_algorithm, fields.text("hashing_algorithm", implied_hashing()));
@@ -219,7 +287,7 @@ class Importer {
 
   /// Exports of servers before 3.6 do not say how they hash.
   std::string implied_hashing() const {
-    const std::string text = text_in(document_, "rabbit_version");
+    const std::string text = text_in(document(), "rabbit_version");
     const bool is_old = text.starts_with("2.") || (text.starts_with("3.") && text.size() > 3 &&
                                                    text[3] == '.' && text[2] < '6');
     return is_old ? "rabbit_password_hashing_md5" : options_.password_hashing;
@@ -324,7 +392,12 @@ class Importer {
     metadata::ExchangeDef def;
     if (auto ok = identify(fields, "exchange", def.vhost, def.name); !ok) return ok;
     if (def.name.empty() || def.name.starts_with("amq.")) return {};
-    if (work_.find_exchange(def.vhost, def.name) != nullptr) return {};
+    const bool exists = work_.find_exchange(def.vhost, def.name) != nullptr;
+    return declare<metadata::DeclareExchange>(fields, std::move(def), exists,
+                                              &Importer::read_exchange);
+  }
+
+  Result<void> read_exchange(const Fields& fields, metadata::ExchangeDef& def) {
     WARREN_TAKE(def.type, fields.text("type"));
     if (def.type == "x-delayed-exchange")
       def.type = routing::kDelayedType;  // as LavinMQ exports it
@@ -339,18 +412,23 @@ class Importer {
       return named(fields, ok.error());
     if (auto ok = check_count(fields, def.arguments); !ok) return ok;
     if (auto ok = take_hash_algorithm(fields, def); !ok) return ok;
-    return emit(fields, metadata::DeclareExchange{std::move(def)});
+    // The defaults of these fields are for new exchanges only.
+    if (const metadata::ExchangeDef* existing = work_.find_exchange(def.vhost, def.name)) {
+      if (!fields.find(metadata::kHashAlgorithmField)) def.hash_algorithm = existing->hash_algorithm;
+      if (!fields.find(metadata::kNativeIdsField)) def.hashes_native_ids = existing->hashes_native_ids;
+    }
+    return {};
   }
 
   Result<void> take_hash_algorithm(const Fields& fields, metadata::ExchangeDef& def) {
     if (!is_hash_exchange(def)) return {};
     using enum metadata::HashAlgorithm;
     const bool has_flag = work_.has_flag(Feature::hash_inputs);
-    const bool is_own = may_be_own_export(document_, "exchanges");
+    const bool is_own = may_be_own_export(document(), "exchanges");
     if (hashes_an_id(def))
       WARREN_TAKE(def.hashes_native_ids,
                   fields.boolean(metadata::kNativeIdsField, has_flag && !is_own));
-    const auto of_source = hashes_a_header(def) && hashes_header_types(document_) ? rabbitmq_3_10 : rabbitmq;
+    const auto of_source = hashes_a_header(def) && hashes_header_types(document()) ? rabbitmq_3_10 : rabbitmq;
     const auto requested = requested_hash_algorithm(def);
     const auto implied = requested.value_or(is_own ? warren : has_flag ? of_source : rabbitmq);
     std::string name;
@@ -370,7 +448,7 @@ class Importer {
           "{} sends most values of its header to other queues than its source did; delete it, and "
           "import it again when the feature flag hash_inputs is enabled",
           fields.what()));
-    else if (ranks_bindings(def) && level_of_document(document_))
+    else if (ranks_bindings(def) && level_of_document(document()))
       options_.left_out->push_back(
           fmt::format("{} chooses queues by the order of its bindings, and RabbitMQ does not "
                       "export that order; compare "
@@ -383,7 +461,12 @@ class Importer {
   Result<void> queue(Fields& fields) {
     metadata::QueueDef def;
     if (auto ok = identify(fields, "queue", def.vhost, def.name); !ok) return ok;
-    if (work_.find_queue(def.vhost, def.name) != nullptr) return {};
+    const bool exists = work_.find_queue(def.vhost, def.name) != nullptr;
+    return declare<metadata::DeclareQueue>(fields, std::move(def), exists, &Importer::read_queue);
+  }
+
+  Result<void> read_queue(const Fields& fields, metadata::QueueDef& def) {
+    const metadata::QueueDef* const existing = work_.find_queue(def.vhost, def.name);
     WARREN_TAKE(def.durable, fields.boolean("durable", true));
     WARREN_TAKE(def.auto_delete, fields.boolean("auto_delete", false));
     if (auto ok = arguments(fields, def.arguments); !ok) return ok;
@@ -402,7 +485,7 @@ class Importer {
       def.arguments.set("x-queue-type", FieldValue(type));
     def.user = options_.user;
     std::string level;
-    WARREN_TAKE(level, fields.text("compat_level", compat_level_name(queue_level_)));
+    WARREN_TAKE(level, fields.text("compat_level", compat_level_name(current_->queue_level)));
     def.level = metadata::parse_compat_level(level).value_or(metadata::CompatLevel::v3_10);
     if (level != compat_level_name(def.level))
       return named(fields,
@@ -410,21 +493,25 @@ class Importer {
     const auto* vhost = work_.find_vhost(def.vhost);
     WARREN_TAKE(def.type, queue_type_of(def, vhost ? vhost->def.default_queue_type : "",
                                         options_.default_queue_type));
+    // A default type is for new queues only.
+    if (existing != nullptr && def.arguments.find("x-queue-type") == nullptr)
+      def.type = existing->type;
     if (auto ok = take_grouping(fields, def); !ok) return ok;
     if (auto ok = import_former_arguments(fields, def); !ok) return ok;
     for (const metadata::FormerArguments& former : def.former)
       if (auto ok = check_count(fields, former.arguments); !ok) return ok;
+    if (existing != nullptr) return {};  // The plan of an alteration validates a change.
     if (auto ok = validate_queue_arguments(without_inert_mark(def)); !ok)
       return named(fields, ok.error());
     if (auto ok = check_classic_limit(def, work_); !ok) return named(fields, ok.error());
-    return emit(fields, metadata::DeclareQueue{std::move(def)});
+    return {};
   }
 
   Result<void> take_grouping(const Fields& fields, metadata::QueueDef& def) {
     if (!has_group_arguments(def)) return {};
     bool obeys = true;
     WARREN_TAKE(obeys,
-                fields.boolean(metadata::kObeysGroupingField, !predates_message_groups(document_)));
+                fields.boolean(metadata::kObeysGroupingField, !predates_message_groups(document())));
     def.ignores_grouping = !obeys;
     if (!obeys && options_.left_out && options_.left_out->size() < kWarnedObjectsMax)
       options_.left_out->push_back(fmt::format(
@@ -466,7 +553,7 @@ class Importer {
     }
     if (source != nullptr)
       if (auto ok = routing::validate_binding(*source, def); !ok) return named(fields, ok.error());
-    if (exists_with_other_types(def)) return {};
+    if (exists_with_other_types(def)) return restate(metadata::Bind{std::move(def)});
     if (auto ok = check_count(fields, def.arguments); !ok) return ok;
     return emit(fields, metadata::Bind{std::move(def)});
   }
@@ -520,16 +607,30 @@ class Importer {
     return {};
   }
 
-  const json::object& document_;
   metadata::Catalogue work_;
   const ImportOptions& options_;
-  metadata::CompatLevel queue_level_{
-      metadata::CompatLevel::v3_10};  ///< unless a queue names its own
-  std::vector<metadata::Command> commands_;
-  std::pair<std::string_view, std::size_t> fault_;
+  const DocumentRules& rules_;
+  ParsedDocument* current_{nullptr};
+  Statements stated_;
   /// The bindings with arguments that were there before, as an import would make them; by vhost.
   std::optional<std::set<std::pair<std::string, metadata::BindingKey>>> as_imported_;
 };
+
+Result<json::object> parse_document(std::string_view text) {
+  auto document = parse_json(text);
+  if (!document) return document.error();
+  auto* object = document->if_object();
+  if (object == nullptr)
+    return make_error(Errc::invalid_argument, "definitions are not a JSON object");
+  for (const char* key : {"dry_run", "dry-run", "dryrun", "dryRun"})
+    if (const auto* asked = object->if_contains(key); asked != nullptr && *asked != false)
+      return make_error(
+          Errc::invalid_argument,
+          fmt::format("the field '{}' does not belong in definitions; ask for a dry run with "
+                      "?dry_run=true or --dry-run",
+                      key));
+  return std::move(*object);
+}
 
 }  // namespace
 
@@ -547,21 +648,15 @@ Result<void> read_policy(const Fields& fields, metadata::PolicyDef& def) {
   return {};
 }
 
-Result<std::vector<metadata::Command>> import_definitions(std::string_view text,
-                                                          const metadata::Catalogue& catalogue,
-                                                          const ImportOptions& options) {
-  auto document = parse_json(text);
-  if (!document) return document.error();
-  const auto* object = document->if_object();
-  if (object == nullptr)
-    return make_error(Errc::invalid_argument, "definitions are not a JSON object");
-  for (const char* key : {"dry_run", "dry-run", "dryrun", "dryRun"})
-    if (const auto* asked = object->if_contains(key); asked != nullptr && *asked != false)
-      return make_error(
-          Errc::invalid_argument,
-          fmt::format("the field '{}' does not belong in definitions; ask for a dry run with "
-                      "?dry_run=true or --dry-run",
-                      key));
+Result<Statements> read_documents(std::span<const DefinitionsDocument> documents,
+                                  const metadata::Catalogue& catalogue,
+                                  const ImportOptions& options, const DocumentRules& rules) {
+  std::vector<ParsedDocument> parsed;
+  for (const DefinitionsDocument& document : documents) {
+    auto content = parse_document(document.text);
+    if (!content) return in_document(document, content.error());
+    parsed.push_back({document, std::move(*content)});
+  }
   if (!options.vhost.empty() && catalogue.find_vhost(options.vhost) == nullptr)
     return make_error(Errc::not_found, fmt::format("no vhost '{}'", options.vhost));
   json::object imported;
@@ -572,21 +667,25 @@ Result<std::vector<metadata::Command>> import_definitions(std::string_view text,
         imported = std::move(read->get_object());
     }
     json::value& hash = imported[*options.source];
+    const std::string& text = documents.front().text;
     std::string now =
         fmt::format("{:016x}{:016x}", routing::stable_hash(text), routing::stable_hash(text, 1));
-    if (hash == json::value(now)) return std::vector<metadata::Command>{};
+    if (hash == json::value(now)) return Statements{};
     hash = std::move(now);
   }
-  Importer importer(*object, catalogue, options);
-  auto commands = importer.run();
-  if (commands && options.source)
-    commands->emplace_back(metadata::PutParameter{{"", "", kImported, json::serialize(imported)}});
-  const auto& [list, index] = importer.fault();
-  if (commands || list.empty() || text.find('\n') == std::string_view::npos) return commands;
-  // A document of several lines is what somebody wrote: they look for the place.
-  return make_error(
-      commands.error().code,
-      fmt::format("{} ({})", commands.error().text, strict_json(text).place_of_item(list, index)));
+  auto stated = Importer(catalogue, options, rules).run(parsed);
+  if (stated && options.source)
+    stated->needed.emplace_back(metadata::PutParameter{{"", "", kImported, json::serialize(imported)}});
+  return stated;
+}
+
+Result<std::vector<metadata::Command>> import_definitions(std::string_view text,
+                                                          const metadata::Catalogue& catalogue,
+                                                          const ImportOptions& options) {
+  const DefinitionsDocument document{{}, std::string(text)};
+  auto stated = read_documents({&document, 1}, catalogue, options, {});
+  if (!stated) return stated.error();
+  return std::move(stated->needed);
 }
 
 }  // namespace warren::broker
