@@ -17,6 +17,7 @@
 #include "node/control/backup/admin_backup.h"
 #include "node/control/balancing/admin_balancing.h"
 #include "node/control/cluster_listing.h"
+#include "node/control/definitions/admin_definitions.h"
 #include "node/control/rebalance/admin_rebalance.h"
 #include "node/control/federation/admin_federation.h"
 #include "node/control/migration/admin_migration.h"
@@ -93,6 +94,7 @@ const AdminTable& admin_methods() {
     add_stream_position_methods(all);
     add_access_methods(all);
     add_policy_methods(all);
+    add_definitions_methods(all);
     add_status_methods(all);
     add_maintenance_methods(all);
     add_cluster_methods(all);

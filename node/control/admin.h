@@ -129,9 +129,6 @@ boost::json::object queue_row(const AdminCall& call, const broker::ServedQueue& 
                               const Rates& rates);
 /// The row of list_queues for a queue that nobody answers for, from the catalogue.
 boost::json::object down_row(Node& node, const metadata::QueueDef& def, const std::string& home);
-/// Imports a document into the catalogue as `into_vhost` and `as_user` say. `text` is made on
-/// another thread.
-void import_definitions(const AdminCall& call, std::function<std::string()> text);
 /// The rows of list_shovels when nobody says more than `why`.
 void show_idle_shovels(const AdminCall& call, const std::string& why);
 /// The row of list_nodes for a member that does not answer, or whose app is stopped.

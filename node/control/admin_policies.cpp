@@ -1,23 +1,16 @@
-// Policies, operator policies, runtime parameters and definitions.
+// Policies, operator policies, runtime parameters and the export of definitions.
 
 #include <fmt/format.h>
-#include <sys/random.h>
-
-#include <deque>
 
 #include "base/encoding.h"
-#include "base/json_limits.h"
 #include "base/json_text.h"
 #include "cluster/metadata/balancing_record.h"
-#include "cluster/metadata/row_walk.h"
-#include "cluster/transport/calls/packed_text.h"
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/federation_checks.h"
 #include "node/broker/definitions/logout_record.h"
 #include "node/broker/definitions/migration_record.h"
-#include "node/broker/definitions/queue_limits.h"
 #include "node/broker/definitions/without_effect.h"
 #include "node/broker/policies/classic_delivery_limit.h"
 #include "node/broker/policies/policy_definition.h"
@@ -268,156 +261,7 @@ void export_all(AdminCall& call) {
   });
 }
 
-/// `packed`: a long document, as transport::pack_text makes it.
-void import_packed(const AdminCall& asked, const std::shared_ptr<const json::string>& packed) {
-  constexpr std::size_t kMost = 512 << 20;
-  json::object options;
-  for (const char* key : {"into_vhost", "as_user"}) options[key] = asked.text(key);
-  for (const char* key : {"dry_run", "report", "with_limits", "skip_if_unchanged", "restore"})
-    options[key] = asked.flag(key);
-  const AdminCall call{asked.node, asked.app, std::move(options), asked.sink};
-  asked.node.loop().background().run([call, packed] {
-    auto text = std::make_shared<Result<std::string>>(transport::unpack_text(*packed, kMost));
-    return [call, text] {
-      if (!call.goes_on()) return;
-      if (!*text) return call.sink->fail(text->error().code, "definitions: " + text->error().text);
-      import_definitions(call, [text] { return std::move(**text); });
-    };
-  });
-}
-
-void import_all(AdminCall& call) {
-  if (auto* packed = call.args.if_contains("packed_definitions");
-      packed != nullptr && packed->is_string())
-    return import_packed(call,
-                         std::make_shared<const json::string>(std::move(packed->get_string())));
-  // A text is the document as somebody wrote it; anything else is the document itself.
-  auto* given = call.args.if_contains("definitions");
-  auto document =
-      std::make_shared<json::value>(given == nullptr ? json::value() : std::move(*given));
-  import_definitions(call, [document] {
-    return document->is_string() ? std::string(document->get_string()) : json::serialize(*document);
-  });
-}
-
-/// In pieces: one growing list would be copied as a whole now and then, by the event loop.
-using CopiedRows = std::deque<std::vector<metadata::RowChange>>;
-
-/// A copy of the catalogue that had these rows.
-Result<metadata::Catalogue> catalogue_of(const CopiedRows& pieces) {
-  metadata::Catalogue catalogue;
-  for (const auto& rows : pieces)
-    for (const auto& row : rows)
-      if (auto read = catalogue.restore_row(row.key, *row.value); !read) return read.error();
-  (void)catalogue.restored();
-  return catalogue;
-}
-
-constexpr std::size_t kChangesShown = 1'000;
-
-json::object preview(const Result<std::vector<metadata::Command>>& commands,
-                     const Result<metadata::Catalogue>& catalogue, bool with_limits) {
-  if (!commands) return {{"ok", false}, {"fault", commands.error().text}};
-  json::object out = broker::preview_changes(*commands, *catalogue, kChangesShown);
-  out["ok"] = true;
-  if (with_limits) out["limits"] = broker::preview_limits(*commands, *catalogue);
-  return out;
-}
-
-/// Refuses a document whose values, and the objects that are made of them, would not fit into the
-/// memory budget.
-Result<std::vector<metadata::Command>> import_within(std::uint64_t budget, std::string_view text,
-                                                     const metadata::Catalogue& catalogue,
-                                                     const broker::ImportOptions& options) {
-  constexpr std::uint64_t kBytesPerValue = 300;
-  if (const std::uint64_t most = budget / kBytesPerValue; has_more_json_values(text, most))
-    return make_error(
-        Errc::invalid_argument,
-        fmt::format(
-            "the node has no memory for definitions with more than {} JSON values; import them "
-            "in parts, or raise its memory limit",
-            most));
-  return broker::import_definitions(text, catalogue, options);
-}
-
 }  // namespace
-
-void import_definitions(const AdminCall& call, std::function<std::string()> text) {
-  broker::ImportOptions options;
-  options.vhost = call.text("into_vhost");
-  options.user = call.text("as_user");
-  options.left_out = std::make_shared<std::vector<std::string>>();
-  options.password_hashing = call.node.settings().access.password_hashing;
-  options.default_queue_type = call.broker().options().default_queue_type;
-  options.ignores_argument_limit = call.flag("restore");
-  if (call.flag("skip_refused")) options.refused = std::make_shared<std::vector<std::string>>();
-  if (call.flag("skip_if_unchanged")) options.source = "import_definitions";
-  options.random = [](std::span<std::uint8_t> into) {
-    for (std::size_t got = 0; got < into.size();)
-      if (const ssize_t n = getrandom(into.data() + got, into.size() - got, 0); n > 0)
-        got += static_cast<std::size_t>(n);
-  };
-  // Reading a large document and trying it takes seconds: on a copy of the catalogue, and beside
-  // the loop.
-  struct Copy {
-    explicit Copy(const metadata::Catalogue& catalogue) : walk(catalogue) {}
-    metadata::RowWalk walk;
-    CopiedRows rows;
-  };
-  const AdminCall answer{call.node, call.app, {}, call.sink};
-  auto begin = [call = answer, options, dry_run = call.flag("dry_run"),
-                with_limits = call.flag("with_limits"),
-                reports = call.flag("report") || call.flag("dry_run"),
-                text = std::move(text)](CopiedRows rows) {
-    call.node.loop().background().run([call, options, dry_run, with_limits, reports, text,
-                                       rows = std::move(rows),
-                                       timeout = call.broker().options().consumer_timeout_ms,
-                                       budget = call.broker().memory().budget()] {
-      using Commands = Result<std::vector<metadata::Command>>;
-      const auto catalogue = catalogue_of(rows);
-      const auto commands =
-          std::make_shared<Commands>(catalogue ? import_within(budget, text(), *catalogue, options)
-                                               : Commands(catalogue.error()));
-      json::value effects;
-      if (reports && *commands) effects = broker::survey_policies(*catalogue, **commands, timeout);
-      if (dry_run) {
-        json::object answer = preview(*commands, catalogue, with_limits);
-        if (effects.is_object()) answer["policy_effects"] = std::move(effects);
-        if (!options.left_out->empty()) answer["warnings"] = strings_json(*options.left_out);
-        if (options.refused && *commands) {
-          answer["refused"] = strings_json(*options.refused);
-          answer["without_effect"] = strings_json(broker::without_effect(**commands));
-        }
-        return std::function<void()>(
-            [call, answer = std::move(answer)] { call.sink->done(answer); });
-      }
-      auto idle = *commands ? broker::without_effect(**commands) : std::vector<std::string>();
-      idle.insert(idle.end(), options.left_out->begin(), options.left_out->end());
-      return std::function<void()>([call, commands, effects, idle = std::move(idle)] {
-        if (!call.goes_on()) return;
-        if (!*commands) return call.sink->fail(commands->error());
-        call.broker().apply_all(
-            std::move(**commands),
-            [&node = call.node, sink = call.sink, idle, effects](const Result<void>& result) {
-              if (!result) return sink->fail(result.error());
-              json::object answer = made(node, idle);
-              if (effects.is_object()) answer["policy_effects"] = effects;
-              sink->done(answer);
-            },
-            call.sink->caller());  // each object gets a line of the audit log
-        call.node.loop().want_turn();
-      });
-    });
-  };
-  call.node.loop().background_tasks().add(
-      "import_definitions", [call = answer, begin = std::move(begin),
-                             copy = std::make_shared<Copy>(call.broker().catalogue())] {
-        if (!call.goes_on()) return false;
-        if (copy->walk.next(copy->rows.emplace_back())) return true;
-        begin(std::move(copy->rows));
-        return false;
-      });
-}
 
 void add_policy_methods(AdminTable& table) {
   table["list_policies"] = reading(Needs::app_and_vhost, list_policies<false>);
@@ -435,7 +279,6 @@ void add_policy_methods(AdminTable& table) {
   table["clear_global_parameter"] = {Needs::app, clear_global_parameter};
   table["list_global_parameters"] = reading(Needs::app, list_global_parameters);
   table["export_definitions"] = reading(Needs::app, export_all, Awaits::catalogue);
-  table["import_definitions"] = {Needs::app, import_all, Effect::changes_unless_dry_run};
 }
 
 }  // namespace warren::server

@@ -208,7 +208,11 @@ actions:
       `skip_refused` (a dry run then also has "refused" and "without_effect")'
     result: '{"message"?} ; `dry_run`: what would change, {"ok","total","changes":[{"action","kind","vhost","name"}]},
       or {"ok": false, "fault"}. With `packed_definitions` and `with_limits`, the dry run also has "limits" (section
-      3.3). A dry run, and an import with `report`, also have "policy_effects"'
+      3.3). A dry run, and an import with `report`, also have "policy_effects". "kept" names the objects that differ'
+  apply_definitions:
+    arguments: '`documents`[{name, packed (base64 of gzip)}] `vhosts`[] `all_vhosts` `prune` `force` `dry_run` `as_user`
+      `limit` (1000 listed steps) `report` (sends rows)'
+    result: 'rows {"done","total"}, and the plan as in docs/operate/definitions.md; `dry_run` may give {"ok": false, "fault"}'
   export_definitions:
     result: the definitions object, in RabbitMQ's format
   backup_catalogue:

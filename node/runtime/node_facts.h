@@ -31,6 +31,7 @@ struct NodeFacts {
   std::shared_ptr<const net::RevocationReport> revocation;  ///< null unless lists are checked
   SettingValues settings;
   std::map<std::string, SettingValues> settings_of_members;
+  std::string definitions_fault{};  ///< why the definitions that the node follows are not applied
 };
 
 }  // namespace warren::server

@@ -91,6 +91,8 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
     });
   }
 
+  void set_definitions_fault(std::string fault) { definitions_fault_ = std::move(fault); }
+
  private:
   static constexpr Millis kTickMs = 2'000, kMeasureMs = 10'000, kAskMs = 20'000;
 
@@ -178,6 +180,7 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
     if (!members_.empty())
       facts.settings = shared_settings(node_.config(), node_.local_state().cluster_id);
     for (const auto& [name, report] : members_) facts.settings_of_members[name] = report.settings;
+    facts.definitions_fault = definitions_fault_;
     NodeWarnings all = judge_(facts);
     log_own(all);
     for (const auto& [name, report] : members_)
@@ -212,6 +215,7 @@ class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
     HostFacts found;
   } shortages_;
   RevocationWatch revocation_;
+  std::string definitions_fault_;
   std::map<std::string, MemberReport> members_;
   std::map<NodeWarning, Millis> log_at_;
 };
@@ -221,6 +225,10 @@ WarningWatch::WarningWatch(Node& node, Judge judge)
       board_(std::make_shared<transport::WarningBoard>()),
       checks_(std::make_shared<Checks>(node, *board_, judge)) {
   checks_->schedule();
+}
+
+void WarningWatch::set_definitions_fault(std::string fault) {
+  checks_->set_definitions_fault(std::move(fault));
 }
 
 NodeWarnings WarningWatch::own() const {

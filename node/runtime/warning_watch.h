@@ -4,6 +4,7 @@
 
 #include <boost/json/object.hpp>
 #include <memory>
+#include <string>
 
 #include "cluster/transport/calls/warning_board.h"
 
@@ -25,6 +26,8 @@ class WarningWatch {
   transport::NodeWarnings own() const;
   /// The answer to the control method node_warnings.
   boost::json::object report() const;
+  /// Says why the followed definitions are not applied. An empty text ends the warning.
+  void set_definitions_fault(std::string fault);
 
  private:
   class Checks;

@@ -18,12 +18,6 @@ using AlterationDone = std::function<void(Result<AlterationPlan>)>;
 
 Error altered_queue_is_gone() { return make_error(Errc::not_found, "the queue has been deleted"); }
 
-/// A lease that has only just ended does not count, because a busy node soon gets the next one.
-bool is_cut_off_from_alterations(Broker& broker) {
-  const auto freshness = broker.env().freshness();
-  return !freshness.is_current && (!freshness.is_worth_waiting || broker.env().lacks_majority());
-}
-
 /// The term that must end before the altered queue behaves as planned; 0 = none.
 std::uint64_t term_outdated_by(const Broker& broker, const metadata::QueueDef& altered) {
   const metadata::QueueDef* present = broker.catalogue().find_queue(altered.uid);
@@ -82,7 +76,8 @@ void ask_occupancy(const std::shared_ptr<QueueEndpoint>& endpoint, bool needs_ac
   endpoint->ask_stats([weak = std::weak_ptr(endpoint), needs_acknowledgements,
                        done = std::move(done)](const Asked<QueueStats>& stats) {
     const QueueOccupancy occupancy{stats.value.has_priorities, stats.value.consumers != 0,
-                                   !stats.value.exclusive_consumer_tag.empty()};
+                                   !stats.value.exclusive_consumer_tag.empty(), false,
+                                   stats.value.ready + stats.value.unacked != 0};
     if (stats.error != QueueError::none || !needs_acknowledgements || !occupancy.has_consumers)
       return done({occupancy, stats.error});
     const auto queue = weak.lock();
@@ -98,6 +93,21 @@ void ask_occupancy(const std::shared_ptr<QueueEndpoint>& endpoint, bool needs_ac
 }
 
 }  // namespace
+
+/// A lease that has only just ended does not count, because a busy node soon gets the next one.
+bool is_cut_off_from_alterations(Broker& broker) {
+  const auto freshness = broker.env().freshness();
+  return !freshness.is_current && (!freshness.is_worth_waiting || broker.env().lacks_majority());
+}
+
+void ask_occupancy(Broker& broker, metadata::QueueUid uid,
+                   std::function<void(std::optional<QueueOccupancy>)> done) {
+  const auto endpoint = broker.queues().endpoint(uid);
+  if (!endpoint) return done(std::nullopt);
+  ask_occupancy(endpoint, true, [done = std::move(done)](const Asked<QueueOccupancy>& answer) {
+    done(answer.error == QueueError::none ? std::optional(answer.value) : std::nullopt);
+  });
+}
 
 AlterationPlan plan_alteration(const Broker& broker, const metadata::QueueDef& queue,
                                const Alteration& request, QueueOccupancy occupancy) {

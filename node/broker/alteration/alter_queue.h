@@ -2,6 +2,7 @@
 // Plans the alteration of a queue, and carries it out. Any node may do so.
 
 #include <functional>
+#include <optional>
 
 #include "base/audit.h"
 #include "base/result.h"
@@ -22,6 +23,13 @@ struct AlterationReach {
 };
 AlterationReach reach_of_alteration(const Broker& broker, const metadata::QueueDef& queue,
                                     const Alteration& request);
+
+/// Whether this node cannot know that its catalogue is current.
+bool is_cut_off_from_alterations(Broker& broker);
+
+/// Asks the queue's leader. `done` gets nothing if no leader answers.
+void ask_occupancy(Broker& broker, metadata::QueueUid uid,
+                   std::function<void(std::optional<QueueOccupancy>)> done);
 
 /// Calls `done` once, possibly before it returns. With the verdict `allowed`, all nodes have
 /// applied the change, unless it is a dry run. Changes of many queues may be under way together.

@@ -14,6 +14,7 @@ struct QueueOccupancy {
   bool has_consumers{false};
   bool has_exclusive_consumer{false};
   bool has_auto_ack_consumer{false};  ///< known only if depends_on_acknowledgements()
+  bool has_messages{false};
 };
 
 struct AlterationContext {

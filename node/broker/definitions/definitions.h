@@ -103,11 +103,6 @@ Result<std::vector<metadata::Command>> import_definitions(std::string_view json,
                                                           const metadata::Catalogue& catalogue,
                                                           const ImportOptions& options);
 
-/// What such commands would do to the catalogue: {"total", "changes": [{"action": "create" or "change",
-/// "kind", "vhost", "name"}]}, of which the first `most` are listed.
-boost::json::object preview_changes(const std::vector<metadata::Command>& commands,
-                                    const metadata::Catalogue& catalogue, std::size_t most);
-
 // ---- values ---------------------------------------------------------------------------------------
 
 using warren::json_to_table;

@@ -131,6 +131,12 @@ constexpr auto kConditionRows = std::to_array<Condition>({
      .check = node_checks::differing_settings,
      .several = "settings differ between nodes",
      .remedy = "Correct the file, and restart that node."},
+    {.name = "definitions_not_applied",
+     .about = "node",
+     .check = node_checks::unapplied_definitions,
+     .several = "nodes cannot apply the definitions that they follow",
+     .remedy = "Correct the file. 'rabbitmqctl definitions diff' shows its plan, and "
+               "'definitions apply --force' accepts its risks."},
     {.name = "store_kept",
      .about = "node",
      .check = node_checks::stores_to_export,

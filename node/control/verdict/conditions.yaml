@@ -190,6 +190,13 @@ setting_differs:
       summary: "{{ $labels.instance }} differs from another node in a setting"
       advice: |
         The behaviour of a queue depends on the node that leads it. `rabbitmqctl cluster_doctor` names the setting. Correct the file, and restart that node.
+definitions_not_applied:
+  meaning: The file or folder of definitions that a node follows is broken or outdated, or its plan has a risk.
+  alerts:
+    DefinitionsNotApplied:
+      summary: "{{ $labels.instance }} cannot apply its definitions"
+      advice: |
+        The cluster keeps its present definitions. `rabbitmqctl cluster_doctor` names the fault. Correct the file, or accept its risks with `rabbitmqctl definitions apply --force`.
 store_kept:
   meaning: A node has rejoined, and has kept its former store, which may hold the last copy of confirmed messages.
   alerts:

@@ -135,4 +135,10 @@ Lines differing_settings(const NodeFacts& node) {
   return found;
 }
 
+Lines unapplied_definitions(const NodeFacts& node) {
+  if (node.definitions_fault.empty()) return {};
+  return {fmt::format("{} cannot apply the definitions of {}", node.name,
+                      one_line(node.definitions_fault))};
+}
+
 }  // namespace warren::server::node_checks

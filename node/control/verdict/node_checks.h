@@ -20,5 +20,6 @@ Lines few_inodes(const NodeFacts& node);
 Lines few_descriptors(const NodeFacts& node);
 Lines stores_to_export(const NodeFacts& node);
 Lines differing_settings(const NodeFacts& node);
+Lines unapplied_definitions(const NodeFacts& node);
 
 }  // namespace warren::server::node_checks

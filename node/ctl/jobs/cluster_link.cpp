@@ -81,12 +81,17 @@ Result<json::value> ClusterLink::attempt(const std::string& node, const Request&
   transport::ControlClient* client = client_of(node);
   if (client == nullptr) return make_error(Errc::unavailable, "node " + node + " does not answer");
   const auto take = [&request](json::object row) {
+    if (request.on_row) request.on_row(row);
     if (request.rows != nullptr) request.rows->push_back(std::move(row));
   };
   return client->call(request.method, request.args, take, request.deadline_ms);
 }
 
-Result<json::value> ClusterLink::repeat(const Request& request, Patience waiting) {
+Result<json::value> ClusterLink::repeat(const Request& request, Patience&& waiting) {
+  return repeat(request, waiting);
+}
+
+Result<json::value> ClusterLink::repeat(const Request& request, Patience& waiting) {
   for (was_repeated_ = false;; was_repeated_ = true) {
     answered_by_ = node_;
     Result<json::value> result = attempt(node_, request);
@@ -113,6 +118,18 @@ Result<json::value> ClusterLink::call(const std::string& method, const json::obj
     avoided_.insert(preferred);
   }
   return repeat(request, patience());
+}
+
+Result<json::value> ClusterLink::call_with_progress(const std::string& method,
+                                                    const json::object& args,
+                                                    const DescribeRow& describe) {
+  Patience waiting = patience();
+  Request request{method, args, timeout_of(invocation_)};
+  request.on_row = [&](const json::object& row) {
+    waiting.renew();
+    progress_.report(describe(row));
+  };
+  return repeat(request, waiting);
 }
 
 Result<json::array> ClusterLink::list(const std::string& method, const json::object& args) {

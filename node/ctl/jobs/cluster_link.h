@@ -57,6 +57,11 @@ class ClusterLink {
   /// every error that may pass, such as an election.
   Result<json::value> call(const std::string& method, const json::object& args,
                            const std::string& preferred = {}, Millis deadline_ms = kCallMs);
+  /// The same for a long call whose rows tell its progress, which `describe` puts into words. Each
+  /// row renews the patience.
+  using DescribeRow = std::function<std::string(const json::object&)>;
+  Result<json::value> call_with_progress(const std::string& method, const json::object& args,
+                                         const DescribeRow& describe);
   /// The same for a listing.
   Result<json::array> list(const std::string& method, const json::object& args);
   /// Makes one attempt with a short deadline, for calls whose failure is no obstacle.
@@ -81,10 +86,12 @@ class ClusterLink {
     Millis deadline_ms;
     json::array* rows{nullptr};  ///< receives the rows of the last attempt only
     bool trusts_errors{false};   ///< the error of a node that still runs is final
+    std::function<void(const json::object&)> on_row{};
   };
 
   Result<json::value> attempt(const std::string& node, const Request& request);
-  Result<json::value> repeat(const Request& request, Patience waiting);
+  Result<json::value> repeat(const Request& request, Patience&& waiting);
+  Result<json::value> repeat(const Request& request, Patience& waiting);
   /// Also notes the members that the node in use knows.
   bool probe_node();
   transport::ControlClient* client_of(const std::string& node);

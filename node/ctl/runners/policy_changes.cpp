@@ -83,6 +83,16 @@ void print_import_preview(Context& context, const json::value& preview) {
     context.world.out << "Would make " << more << " more changes\n";
 }
 
+void warn_of_kept_objects(Context& context, const json::value& answer) {
+  const std::vector<std::string> kept = texts_in(answer, "kept");
+  for (const std::string& line : kept) context.world.err << "Warning: " << one_line(line) << "\n";
+  if (!kept.empty())
+    context.world.err << "An import leaves existing queues and exchanges as they are. "
+                         "'rabbitmqctl definitions apply' alters queues in place.\n";
+  if (flag_in(answer, "defines_nothing"))
+    context.world.err << "Warning: the file defines nothing\n";
+}
+
 /// Scripts use --dry-run to check a command line where no node runs.
 bool ends_without_node(Context& context, const Invocation& invocation) {
   constexpr Millis kPatienceMs = 5'000;
@@ -124,6 +134,8 @@ int run_import_with_report(Context& context, const Invocation& invocation,
   const bool is_dry_run = invocation.flag("dry_run");
   args[is_dry_run ? "dry_run" : "report"] = true;
   const Outcome outcome = ask(context, announced, std::move(args));
+  if (!invocation.globals.formatter.starts_with("json"))
+    warn_of_kept_objects(context, outcome.result);
   if (outcome.exit != kExitOk || !is_dry_run)
     return print_policy_outcome(context, invocation, outcome);
   if (const std::string fault = text_at(outcome.result, "fault"); !fault.empty())

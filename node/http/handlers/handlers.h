@@ -214,6 +214,7 @@ void put_global_parameter(const CallRef&);
 void delete_global_parameter(const CallRef&);
 void get_definitions(const CallRef&);
 void post_definitions(const CallRef&);
+void put_definitions(const CallRef&);
 
 // ---- planners (plan.h). They change nothing, and refuse a user who may not know what they would tell.
 
@@ -241,6 +242,7 @@ void plan_permission_copy(const CallRef& call, const PlanDone& done);
 void plan_policy(const CallRef& call, const PlanDone& done);
 void plan_operator_policy(const CallRef& call, const PlanDone& done);
 void plan_import(const CallRef& call, const PlanDone& done);
+void plan_reconciliation(const CallRef& call, const PlanDone& done);
 
 // queue_alteration.cpp
 void plan_queue_alteration(const CallRef& call, const PlanDone& done);

@@ -7,6 +7,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/audited_call.h"
+#include "node/control/definitions/admin_definitions.h"
 #include "node/http/handlers/federation.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/protocol/session.h"
@@ -270,17 +271,41 @@ void get_definitions(const CallRef& call) {
   call->respond(std::move(response));
 }
 
+static server::ReadDocuments document_in_body(const CallRef& call) {
+  return [call] {
+    const std::string& body = call->request.body;
+    std::vector<broker::DefinitionsDocument> documents(1);
+    documents[0].text = form_part(call->request.content_type, body, "file").value_or(body.empty() ? "{}" : std::string_view(body));
+    return documents;
+  };
+}
+
 static void import_from_body(const CallRef& call, bool dry_run, std::shared_ptr<transport::CallSink> answer) {
   json::object args{{"as_user", call->user.name}, {"dry_run", dry_run}};
   if (call->parameters.contains("vhost")) args["into_vhost"] = call->at("vhost");
   answer = server::audited(call->node.log(), "import_definitions", args, std::move(answer));
-  server::import_definitions(
-      server::AdminCall{call->node, call->node.app(), std::move(args), std::move(answer)},
-      [call] {
-        const std::string& body = call->request.body;
-        if (const auto file = form_part(call->request.content_type, body, "file")) return std::string(*file);
-        return body.empty() ? std::string("{}") : body;
-      });
+  server::import_definitions(server::AdminCall{call->node, call->node.app(), std::move(args), std::move(answer)},
+                             document_in_body(call));
+}
+
+static void apply_from_body(const CallRef& call, bool dry_run, std::shared_ptr<transport::CallSink> answer) {
+  json::object args{{"as_user", call->user.name}, {"dry_run", dry_run}};
+  for (const char* flag : {"prune", "force", "all_vhosts"}) args[flag] = call->request.flag(flag);
+  if (call->parameters.contains("vhost")) args["vhosts"].emplace_array().emplace_back(call->at("vhost"));
+  answer = server::audited(call->node.log(), "apply_definitions", args, std::move(answer));
+  server::apply_definitions(server::AdminCall{call->node, call->node.app(), std::move(args), std::move(answer)},
+                            document_in_body(call));
+}
+
+void put_definitions(const CallRef& call) { apply_from_body(call, call->request.flag("dry_run"), call->passing_on()); }
+
+void plan_reconciliation(const CallRef& call, const PlanDone& done) {
+  apply_from_body(call, true, std::make_shared<Collector>(*call, [call, done](Collector& got) {
+    if (got.error) return call->fail(*got.error);
+    Plan plan = plan_with_policy_effects(got.result);
+    plan.is_destructive = number_in(object_in(got.result, "counts"), "remove") != 0 || text_view_in(got.result, "verdict") == "needs_force";
+    done(plan);
+  }));
 }
 
 void post_definitions(const CallRef& call) {

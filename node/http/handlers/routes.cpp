@@ -101,10 +101,12 @@ const std::vector<Route>& all_routes() {
 
       {"GET", "/definitions", kAdmin, get_definitions},
       {"POST", "/definitions", kAdmin, post_definitions, plan_import},
+      {"PUT", "/definitions", kAdmin, put_definitions, plan_reconciliation},
       {"GET", "/all-configuration", kAdmin, get_definitions},
       {"POST", "/all-configuration", kAdmin, post_definitions, plan_import},
       {"GET", "/definitions/:vhost", kAdmin, get_definitions},
       {"POST", "/definitions/:vhost", kAdmin, post_definitions, plan_import},
+      {"PUT", "/definitions/:vhost", kAdmin, put_definitions, plan_reconciliation},
 
       {"GET", "/connections", kAny, list_connections},
       {"GET", "/connections/username/:user", kAny, list_connections},

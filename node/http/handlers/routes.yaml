@@ -35,6 +35,13 @@ handlers:
       forms: {multipart/form-data: DefinitionsFile}
       query: [dry_run]
       statuses: {200: The answer is the preview of a dry run.}
+    put_definitions:
+      summary: Applies definitions, and answers with the plan
+      body: Definitions
+      forms: {multipart/form-data: DefinitionsFile}
+      strict: true
+      query: [dry_run, prune, all_vhosts, force]
+      returns: object
 
   Nodes:
     list_nodes: {summary: Lists the nodes, returns: list, query: [rates]}
@@ -351,6 +358,9 @@ query_groups:
           node_stats_age, node_stats_incr]
 
 query:
+  prune: boolean. Removes the objects that the definitions do not name.
+  all_vhosts: boolean. Makes all virtual hosts the scope of `prune`.
+  force: boolean. Accepts the risks of the plan.
   columns: string. The fields to return, separated by commas. A dot selects a nested field.
   name: string. Keeps the rows whose name contains this text, ignoring case.
   use_regex: boolean. Makes `name` a regular expression.

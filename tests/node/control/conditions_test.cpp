@@ -66,6 +66,7 @@ std::map<std::string_view, NodeFacts> sick_nodes() {
       {"revocation_list_expiring", list(ListState::in_force)},
       {"inodes_low", {.host = {.inodes = 100, .free_inodes = 9}}},
       {"descriptors_low", {.host = {.descriptors = 81, .descriptors_max = 100}}},
+      {"definitions_not_applied", {.definitions_fault = "a.json: not JSON"}},
       {"store_kept", {.host = {.kept_stores = {"store.1"}}}},
       {"setting_differs",
        {.settings = {{"key", "1"}}, .settings_of_members = {{"b", {{"key", "2"}}}}}},

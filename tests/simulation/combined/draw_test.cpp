@@ -374,6 +374,8 @@ RowReasons reasons_of_undrawn_methods() {
        "close_connection close_all_connections close_all_user_connections restart_vhost "
        "set_vm_memory_high_watermark set_disk_free_limit "
        "delete_connection delete_user_connections start_vhost"},
+      {"It only combines imports, alterations, deletions and policies, which the seeds draw.",
+       "apply_definitions put_definitions"},
       {"It only moves copies or leaders, which policies and the balancer do here.",
        "add_member delete_member add_replica delete_replica grow grow_to_count shrink rebalance "
        "transfer_leadership post_upgrade restart_stream pause_balancing resume_balancing "

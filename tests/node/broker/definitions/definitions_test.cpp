@@ -469,18 +469,5 @@ TEST(Definitions, POL08_a_fault_has_its_line) {
   EXPECT_THAT(refusal(R"({"queues": [{"name": 7}]})"), testing::Not(HasSubstr("line")));
 }
 
-TEST(Definitions, POL08_a_preview_tells_what_is_new_and_what_changes) {
-  const metadata::Catalogue catalogue =
-      imported(R"({"vhosts": [{"name": "/"}], "users": [{"name": "kevin", "password_hash": ""}]})");
-  const auto commands = import_definitions(
-      R"({"users": [{"name": "kevin", "password_hash": "", "tags": "management"}],
-          "queues": [{"name": "q", "vhost": "/"}, {"name": "r", "vhost": "/"}]})",
-      catalogue, with_random());
-  ASSERT_TRUE(commands);
-  EXPECT_EQ(boost::json::value(preview_changes(*commands, catalogue, 2)), boost::json::parse(R"(
-      {"total": 3, "changes": [{"action": "change", "kind": "user", "name": "kevin"},
-                               {"action": "create", "kind": "queue", "name": "q", "vhost": "/"}]})"));
-}
-
 }  // namespace
 }  // namespace warren::broker

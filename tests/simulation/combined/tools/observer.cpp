@@ -1,6 +1,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/reconciliation/differences.h"
 #include "node/broker/risks/policy_survey.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/keys/key_report.h"
@@ -85,7 +86,11 @@ void check_export(const History& history, const metadata::Catalogue& catalogue) 
   if (const auto changes = import_or_fail(definitions, catalogue); !changes.empty())
     throw Violation{"export-is-whole",
                     "its import changes " +
-                        boost::json::serialize(broker::preview_changes(changes, catalogue, 5))};
+                        broker::subject_of(broker::step_of_command(changes.front(), catalogue))};
+  const broker::DefinitionsDocument document{{}, definitions};
+  const auto plan = broker::plan_definitions({&document, 1}, catalogue, {.is_import = true});
+  if (!plan || !plan->kept.empty())
+    throw Violation{"export-is-whole", plan ? plan->kept.front() : plan.error().text};
   metadata::Catalogue empty;
   metadata::PutCluster founding{catalogue.cluster()};
   if (!empty.apply(founding)) throw Violation{"simulator", "a catalogue cannot be founded"};
