@@ -4,6 +4,7 @@
 #include "base/memory/code_pages.h"
 #include "node/config/config.h"
 #include "node/http/management.h"
+#include "node/http/tool_methods.h"
 #include "node/main/allocator.h"
 #include "node/config/logging/log_outputs.h"
 #include "node/control/admin.h"
@@ -102,7 +103,7 @@ int server_main(const std::vector<std::string>& args) {
   const auto confirm_role = [](warren::server::Node& starting, std::function<void()> done) {
     starting.standby->confirm_role(std::move(done));
   };
-  warren::server::Node running(std::move(*config), warren::server::handle_admin_call, confirm_role);
+  warren::server::Node running(std::move(*config), warren::http::handle_control_call, confirm_role);
   warren::http::Management management(running);
   running.on_plugins([&management](const auto& plugins) { return management.apply(plugins); });
   running.estimate_queue = warren::server::estimate_queue;
