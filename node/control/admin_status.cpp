@@ -11,6 +11,7 @@
 #include "node/config/listing.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/log_follower.h"
 #include "node/control/resources/memory_report.h"
 #include "node/control/verdict/conditions.h"
 #include "node/net/client_ports.h"
@@ -240,30 +241,13 @@ void log_location(AdminCall& call) {
   call.sink->done(json::object{{"locations", strings_json(call.node.log().places())}});
 }
 
-/// The last lines of a file, read from its end: what is before them may be gigabytes.
-std::deque<std::string> last_lines(const std::string& path, std::size_t wanted) {
-  constexpr std::streamoff kMost = 4 << 20;
-  if (!check_regular_file(path, SIZE_MAX)) return {};
-  std::ifstream in(path, std::ios::ate);
-  const std::streamoff size = in.tellg();
-  in.seekg(std::max<std::streamoff>(0, size - kMost));
-  std::string line;
-  if (size > kMost) std::getline(in, line);  // its beginning is missing
-  std::deque<std::string> lines;
-  while (std::getline(in, line)) {
-    lines.push_back(line);
-    if (lines.size() > wanted) lines.pop_front();
-  }
-  return lines;
-}
-
 void log_tail(AdminCall& call) {
   // Waits for the log's thread, too.
   const auto wanted = static_cast<std::size_t>(std::max<std::int64_t>(0, call.number("number", 50)));
   call.node.loop().background().run([&log = call.node.log(), path = call.node.settings().logs.path, wanted, sink = call.sink] {
     log.flush();
     json::array out;
-    for (const auto& line : last_lines(path, wanted)) out.push_back(json::string(line));
+    for (const auto& line : last_log_lines(path, wanted)) out.push_back(json::string(line));
     return [sink, out = std::move(out)] { sink->done(json::object{{"lines", out}}); };
   });
 }

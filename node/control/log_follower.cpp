@@ -4,10 +4,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <fstream>
 #include <utility>
+
+#include "base/regular_file.h"
 
 namespace warren::server {
 
@@ -50,6 +54,22 @@ bool LogFollower::follow_rotation() {
   if (next < 0) return false;
   ::close(std::exchange(fd_, next));
   return true;
+}
+
+std::deque<std::string> last_log_lines(const std::string& path, std::size_t wanted) {
+  constexpr std::streamoff kMost = 4 << 20;
+  if (!check_regular_file(path, SIZE_MAX)) return {};
+  std::ifstream in(path, std::ios::ate);
+  const std::streamoff size = in.tellg();
+  in.seekg(std::max<std::streamoff>(0, size - kMost));
+  std::string line;
+  if (size > kMost) std::getline(in, line);  // its beginning is missing
+  std::deque<std::string> lines;
+  while (std::getline(in, line)) {
+    lines.push_back(line);
+    if (lines.size() > wanted) lines.pop_front();
+  }
+  return lines;
 }
 
 }  // namespace warren::server

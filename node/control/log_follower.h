@@ -1,6 +1,7 @@
 #pragma once
 // What a log file gains from now on, line by line, also beyond a rotation.
 
+#include <deque>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -8,6 +9,9 @@
 #include "base/result.h"
 
 namespace warren::server {
+
+/// The last lines of a log file, within its last 4 MiB. It waits for the disc.
+std::deque<std::string> last_log_lines(const std::string& path, std::size_t wanted);
 
 /// Owner: one thread. Bound: reads kReadMax bytes at a time; a longer line comes in pieces.
 class LogFollower {

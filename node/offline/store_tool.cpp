@@ -12,6 +12,9 @@
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"
 #include "node/backup/files.h"
+#include "node/config/config.h"
+#include "node/config/settings.h"
+#include "node/control/log_follower.h"
 #include "node/control/lost_queues.h"
 #include "node/control/message_row.h"
 #include "node/offline/closed_store.h"
@@ -74,9 +77,19 @@ int print_store_backup(const ClosedStore& closed, const std::vector<std::string>
   return written ? 0 : store_failure(written.error().text);
 }
 
+/// Prints nothing if the node has no log file.
+int print_log_of(const std::string& node) {
+  const auto config = config::load_this_config({}, node);
+  if (!config) return store_failure(config.error().text);
+  for (const std::string& line : last_log_lines(config::make_settings(*config).logs.path, SIZE_MAX))
+    fmt::print("{}\n", line);
+  return 0;
+}
+
 }  // namespace
 
 int store_tool_main(const std::vector<std::string>& args) {
+  if (args.size() == 2 && args[0] == "log") return print_log_of(args[1]);
   const bool messages = (args.size() == 2 || args.size() == 4) && args[0] == "messages";
   const bool saves = args.size() >= 2 && args[0] == "backup";
   if (!messages && !saves && (args.size() < 3 || args[0] != "losses")) {

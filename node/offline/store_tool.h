@@ -12,6 +12,7 @@ namespace warren::server {
 ///   losses DIR MEMBER...         the copy of the metadata, then each queue that has no copy on
 ///                                these members (numbers in hexadecimal)
 /// `backup DIR [vhost=VHOST] [queue=PATTERN]` writes a backup instead, to standard output.
+/// `log NODE` prints the end of the log file that the settings of this host give that node.
 /// Returns the exit code. Errors are printed.
 int store_tool_main(const std::vector<std::string>& args);
 

@@ -12,7 +12,7 @@
 #include "node/backup/json_fields.h"
 #include "node/ctl/backup/backup_command.h"
 #include "node/ctl/backup/cluster_reader.h"
-#include "node/ctl/runners/store_program.h"
+#include "node/ctl/runners/child_program.h"
 
 namespace warren::ctl {
 namespace {
@@ -103,7 +103,7 @@ int create_from_store(Context& context, const Invocation& invocation,
   if (const auto& pattern = selection.pattern()) words.push_back("queue=" + *pattern);
   Progress progress(context.world, invocation);
   progress.note(fmt::format("Backing up the store in {} ...", folder));
-  const auto program = StoreProgram::start(std::move(words));
+  const auto program = ChildProgram::start_store(std::move(words));
   if (!program) return backup_error(context, invocation, program.error());
   backup::FrameReader frames([&](std::span<char> into) -> Result<std::size_t> {
     const std::size_t got = (*program)->read(into);

@@ -1,5 +1,6 @@
 // Starting, stopping, settings and reports of one node.
 #include "node/ctl/invocation/command.h"
+#include "node/ctl/report/report.h"
 #include "node/ctl/runners/runners.h"
 
 namespace warren::ctl {
@@ -75,6 +76,9 @@ const Command kTable[] = {
      .scopes = kBoth,
      .group = Group::observe,
      .summary = "Prints status, cluster status and all listings in one report, for support",
+     .option_help = "--bundle <file>\n\twrites the reports, logs, settings, timelines and metrics of all nodes "
+                    "into one .tar.gz file\n",
+     .options = "bundle=str",
      .flags = kVhost,
      .run = run_report},
     {.name = "ping",

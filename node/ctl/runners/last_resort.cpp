@@ -9,7 +9,7 @@
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"
 #include "node/ctl/invocation/diagnostics.h"
-#include "node/ctl/runners/store_program.h"
+#include "node/ctl/runners/child_program.h"
 
 namespace warren::ctl {
 namespace {
@@ -18,7 +18,7 @@ constexpr Millis kPreviewProbeMs = 2'000, kPreviewListMs = 30'000;
 
 /// Runs `warren store` and copies its output to `out`. Returns its exit code.
 int run_store_program(Context& context, std::vector<std::string> words, std::ostream& out) {
-  const auto program = StoreProgram::start(std::move(words));
+  const auto program = ChildProgram::start_store(std::move(words));
   if (!program) {
     context.world.err << "Error: " << program.error().text << "\n";
     return kExitUnavailable;

@@ -39,7 +39,6 @@ int run_explain(Context&, const Invocation&);
 int run_stop(Context&, const Invocation&);
 int run_wait(Context&, const Invocation&);
 int run_await_startup(Context&, const Invocation&);
-int run_report(Context&, const Invocation&);
 
 // runners_diagnostics.cpp
 int run_check_running(Context&, const Invocation&);

@@ -1,4 +1,4 @@
-// Stopping and waiting: what follows a process, and the long report.
+// Stopping and waiting: what follows a process.
 #include <fmt/format.h>
 #include <signal.h>
 #include <sys/types.h>
@@ -7,12 +7,9 @@
 #include <fstream>
 #include <ostream>
 
-#include "base/json_text.h"
 #include "base/plumbing/json_reader.h"
 #include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/invocation/context.h"
-#include "node/ctl/output/format.h"
-#include "node/ctl/output/secrets.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/show.h"
 
@@ -195,48 +192,6 @@ int run_await_startup(Context& context, const Invocation& invocation) {
   const bool settled = wait_until(context, left, [&] { return !is_booting(context); });
   if (!settled) return timed_out(context, "the node " + context.node + " is still starting");
   return run_plain(context, invocation);
-}
-
-/// A report is attached to tickets, so it must not hold the passwords of shovels and upstreams.
-static int report_parameters(Context& context, const Invocation& invocation) {
-  const Globals& globals = invocation.globals;
-  const std::vector<Column> columns = columns_of(invocation.command->columns);
-  const auto formatter = make_formatter(
-      globals.formatter, context.world.out, columns,
-      {!globals.silent && !globals.no_headers && !globals.legacy, context.world.out_is_tty});
-  const Outcome outcome = ask(context, invocation, call_args(invocation), [&](json::object row) {
-    json::value value = parsed_json(plain_text(row["value"]));
-    hide_secrets(value);
-    row["value"] = json_text(value);
-    formatter->row(row);
-  });
-  if (outcome.exit == kExitOk) formatter->end();
-  return outcome.exit;
-}
-
-int run_report(Context& context, const Invocation& invocation) {
-  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
-  print_banner(context, invocation, "Reporting server status of node {node} ...\n");
-  static constexpr std::string_view kParts[] = {
-      "status",           "cluster_status",         "environment",
-      "list_connections", "list_channels",          "list_vhosts",
-      "list_queues",      "list_exchanges",         "list_bindings",
-      "list_consumers",   "list_permissions",       "list_policies",
-      "list_parameters",  "list_global_parameters", "list_feature_flags"};
-  int worst = kExitOk;
-  for (const std::string_view part : kParts) {
-    Invocation one = invocation;
-    one.command = find_command(part, kCtl);
-    one.args.clear();
-    one.columns.clear();
-    context.banner_done = false;
-    const int code = part.ends_with("_parameters") ? report_parameters(context, one)
-                     : one.command->run != nullptr ? one.command->run(context, one)
-                                                   : run_plain(context, one);
-    if (code != kExitOk) worst = code;
-    context.world.out << "\n";
-  }
-  return worst;
 }
 
 }  // namespace warren::ctl

@@ -8,6 +8,7 @@
 #include "base/plumbing/json_reader.h"
 #include "base/plumbing/strings.h"
 #include "node/ctl/invocation/context.h"
+#include "node/ctl/output/secrets.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/show.h"
 
@@ -293,8 +294,9 @@ int run_memory_breakdown(Context& context, const Invocation& invocation) {
 /// Every effective setting: key, value and where it came from.
 int run_environment(Context& context, const Invocation& invocation) {
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
-  const Outcome outcome = ask(context, invocation, {{"timeout_ms", timeout_of(invocation)}});
+  Outcome outcome = ask(context, invocation, {{"timeout_ms", timeout_of(invocation)}});
   if (outcome.exit != kExitOk) return outcome.exit;
+  if (invocation.flag("for_report")) hide_secrets(outcome.result);
   const json::array* settings = value_in(outcome.result, "settings").if_array();
   if (invocation.globals.formatter == "erlang" && settings != nullptr) {
     std::vector<Term> pairs;
