@@ -1,5 +1,7 @@
 #include "node/control/messages/message_move.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -109,8 +111,11 @@ void move_messages_here(const AdminCall& call, const metadata::QueueDef& source)
   std::vector<broker::Position> chosen;
   for (const auto& id : array_in(call.args, "ids")) {
     const auto position = id.is_string() ? position_of(id.get_string(), source.uid) : std::nullopt;
-    if (!position || chosen.size() == kIdsMax)
-      return call.sink->fail(Errc::invalid_argument, "ids must be those of messages, at most 1000");
+    if (!position)
+      return call.sink->fail(Errc::invalid_argument,
+                             fmt::format("{:.60} is not a message id", boost::json::serialize(id)));
+    if (chosen.size() == kIdsMax)
+      return call.sink->fail(Errc::invalid_argument, "one call takes at most 1000 ids");
     chosen.push_back(*position);
   }
   std::make_shared<MessageMoveWork>(call, queue, std::move(chosen))->go_on();

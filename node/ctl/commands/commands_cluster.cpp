@@ -114,7 +114,7 @@ const Command kTable[] = {
      .scopes = kCtl | kQueues,
      .group = Group::replication,
      .summary = "Recovers queues that lost the majority of their copies for good, from the best copy left",
-     .options = "queue=str vhost-pattern=str from=str dry-run! token=str",
+     .options = "queue=str vhost-pattern=str from=str dry-run! token=id",
      .flags = kApp | kAllVhosts | kRows | kFixed | kCheck | kTimeout120,
      .banner = "Looking for queues that lost the majority of their copies ...",
      .columns = "vhost name node=atom last_index=number last_term=number committed=number messages=number result token",

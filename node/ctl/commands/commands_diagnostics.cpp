@@ -27,7 +27,7 @@ const Command kTable[] = {
      .group = Group::replication,
      .summary = "Lets a damaged queue go on without the messages that no copy can read",
      .arguments = "name?",
-     .options = "all! dry-run! token=str",
+     .options = "all! dry-run! token=id",
      .flags = kApp | kVhost | kRows | kFixed | kCheck,
      .banner = "Looking for unreadable messages of queue '{name|*}' in vhost '{vhost}' ...",
      .columns = "name log_entry=number position messages result token",

@@ -113,8 +113,10 @@ std::vector<ArgumentSpec> arguments_of(const Command& command) {
     const std::size_t colon = word.find(':');
     if (colon != std::string::npos) {
       const std::string kind = word.substr(colon + 1);
-      WARREN_ASSERT(kind == "json" || kind == "int");
-      spec.kind = kind == "json" ? ArgumentSpec::Kind::json : ArgumentSpec::Kind::integer;
+      WARREN_ASSERT(kind == "json" || kind == "int" || kind == "id");
+      spec.kind = kind == "json" ? ArgumentSpec::Kind::json
+                  : kind == "id" ? ArgumentSpec::Kind::id
+                                 : ArgumentSpec::Kind::integer;
       word.resize(colon);
     }
     spec.name = word;
@@ -139,6 +141,7 @@ std::vector<OptionSpec> options_of(const Command& command) {
                   : kind == "list" ? OptionSpec::Kind::list
                   : kind == "many" ? OptionSpec::Kind::repeated
                                    : OptionSpec::Kind::text;
+      spec.is_id = kind == "id";
       word.resize(equals);
     } else {
       WARREN_ASSERT(word.back() == '!');

@@ -12,6 +12,7 @@
 namespace warren::ctl {
 
 struct Context;
+class DryRun;
 struct Invocation;
 
 /// Programs a command belongs to, as bits.
@@ -66,10 +67,13 @@ enum Flag : unsigned {
 /// Does what the row cannot say; returns the exit code.
 using Runner = int (*)(Context& context, const Invocation& invocation);
 
+/// Says what the command would destroy or replace (dry_run.h).
+using Planner = void (*)(DryRun& run);
+
 /// Shape of the little languages below:
 ///   arguments  "username password?" : `?` may be missing, `*` any number, `+` one or more,
-///              `:json` parsed, `:int` a number; the JSON key is the name.
-///   options    "online! priority=int if-unused!,u" : `!` a flag, `=str|int|num|list` with a value,
+///              `:json` parsed, `:int` a number, `:id` without white space; the JSON key is the name.
+///   options    "online! priority=int if-unused!,u" : `!` a flag, `=str|id|int|num|list` with a value,
 ///              `=many` with a value and any number of times, `,x` short.
 ///   columns    "name durable=bool arguments=table" : kinds of format.h; no kind means text.
 ///   banner     text with {argument}, {vhost}, {node}; {argument|x} is x when it was not given
@@ -89,6 +93,7 @@ struct Command {
   std::string_view success{};     ///< printed after success
   std::string_view method{};      ///< when it differs from the name
   Runner run{nullptr};
+  Planner plan{nullptr};
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
 };
@@ -123,13 +128,14 @@ struct ArgumentSpec {
   std::string name;
   bool optional{false};
   bool repeated{false};
-  enum class Kind { text, json, integer } kind{Kind::text};
+  enum class Kind { text, json, integer, id } kind{Kind::text};
 };
 
 struct OptionSpec {
   std::string name;  ///< without dashes, words joined by '-'
   char letter{0};
   enum class Kind { flag, text, integer, number, list, repeated } kind{Kind::flag};
+  bool is_id{false};
   std::string key() const;  ///< JSON key
 };
 

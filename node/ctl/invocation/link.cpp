@@ -9,6 +9,7 @@
 #include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/diagnostics.h"
+#include "node/ctl/invocation/stray_characters.h"
 
 namespace warren::ctl {
 namespace {
@@ -131,6 +132,7 @@ std::string host_of(std::string_view node) {
 }
 
 std::string full_node_name(const Surroundings& world, const Globals& globals, std::string given) {
+  if (const std::string_view name = without_stray_characters(given); !name.empty()) given = std::string(name);
   if (given.empty()) given = env_or(world, "RABBITMQ_NODENAME", "rabbit");
   if (given.find('@') != std::string::npos) return given;
   const std::string use_long = env_or(world, "RABBITMQ_USE_LONGNAME", "false");

@@ -8,6 +8,7 @@
 
 #include "base/json_limits.h"
 #include "base/plumbing/strings.h"
+#include "node/ctl/invocation/stray_characters.h"
 #include "node/ctl/invocation/suggest.h"
 #include "node/ctl/output/format.h"
 
@@ -156,7 +157,7 @@ bool set_global(const GlobalOption& global, const RawOption& option, Globals& to
   if (name == "timeout") {
     to.timeout_infinite = value == "infinity";
     if (to.timeout_infinite) return true;
-    const double seconds = number_from<double>(value).value_or(-1);
+    const double seconds = number_from<double>(without_stray_characters(value)).value_or(-1);
     if (seconds < 0 || seconds > 1e9) return false;
     to.timeout_s = seconds;
   }
@@ -180,18 +181,18 @@ bool set_option(const OptionSpec& spec, const RawOption& option, json::object& a
     case Kind::flag:
       args[spec.key()] = value != "false";
       return value.empty() || value == "true" || value == "false";
-    case Kind::text: args[spec.key()] = value; return true;
+    case Kind::text: args[spec.key()] = spec.is_id ? without_stray_characters(value) : value; return true;
     case Kind::list: args[spec.key()] = split_list(value); return true;
     case Kind::repeated:
       args.emplace(spec.key(), json::array()).first->value().as_array().emplace_back(value);
       return true;
     case Kind::integer: {
-      const auto number = number_from<std::int64_t>(value);
+      const auto number = number_from<std::int64_t>(without_stray_characters(value));
       if (number) args[spec.key()] = *number;
       return number.has_value();
     }
     case Kind::number: {
-      const auto number = number_from<double>(value);
+      const auto number = number_from<double>(without_stray_characters(value));
       if (number) args[spec.key()] = *number;
       return number.has_value();
     }
@@ -240,15 +241,17 @@ std::optional<ParseFailure> set_argument(const ArgumentSpec& spec, const std::st
                                          json::object& args) {
   if (spec.kind == ArgumentSpec::Kind::text) {
     args[spec.name] = word;
+  } else if (spec.kind == ArgumentSpec::Kind::id) {
+    args[spec.name] = without_stray_characters(word);
   } else if (spec.kind == ArgumentSpec::Kind::json) {
     boost::system::error_code error;
-    json::value value = json::parse(word, error, {}, deep_json());
+    json::value value = json::parse(without_stray_characters(word), error, {}, deep_json());
     // Kept as text under the same key; the runner says that it is not JSON, after the banner as
     // users know it.
     args[spec.name + "_text"] = word;
     if (!error) args[spec.name] = std::move(value);
   } else {
-    const auto number = number_from<std::int64_t>(word);
+    const auto number = number_from<std::int64_t>(without_stray_characters(word));
     if (!number) {
       return ParseFailure{fmt::format("{} must be a whole number, not '{}'", spec.name, word), false,
                           true};
@@ -268,7 +271,15 @@ std::optional<ParseFailure> set_arguments(const std::vector<std::string>& words,
     }
     if (spec.repeated) {
       json::array rest;
-      for (; at < words.size(); ++at) rest.emplace_back(words[at]);
+      for (; at < words.size(); ++at) {
+        if (spec.kind != ArgumentSpec::Kind::id) {
+          rest.emplace_back(words[at]);
+          continue;
+        }
+        // A word may be an empty line of a file, or all of its lines.
+        for (const std::string& id : split_words(without_stray_characters(words[at]), " \t\r\n"))
+          rest.emplace_back(id);
+      }
       if (rest.empty() && !spec.optional) return ParseFailure{"not enough arguments."};
       to.args[spec.name] = std::move(rest);
       continue;

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/plumbing/json_reader.h"
+#include "base/plumbing/strings.h"
+#include "base/text.h"
 #include "node/ctl/invocation/row_printer.h"
 #include "node/ctl/invocation/time_argument.h"
 #include "node/ctl/jobs/cluster_link.h"
@@ -18,6 +20,12 @@ namespace warren::ctl {
 namespace {
 
 constexpr std::int64_t kMessagesPerCall = 1'000;
+
+bool is_message_id(std::string_view word) {
+  const std::vector<std::string_view> parts = split_text(word, '-');
+  return parts.size() == 2 && number_from<std::uint64_t>(parts[0]) &&
+         number_from<std::uint64_t>(parts[1]).value_or(0) != 0;
+}
 
 /// Asks the queue's leader for one portion after the other, up to the message that was the newest
 /// at the first call.
@@ -169,6 +177,12 @@ int run_move_messages(Context& context, const Invocation& invocation) {
   // The method would remove the messages instead.
   if (invocation.text("target").empty())
     return usage_error(context, invocation, "Error: the name of the target queue is empty");
+  // The node would find a wrong id only after the portions before it have moved.
+  for (const std::string& id : texts_in(given, "ids"))
+    if (!is_message_id(id))
+      return print_error(context, invocation,
+                         make_error(Errc::invalid_argument,
+                                    fmt::format("'{:.60}' is not a message id", printable(id))));
   if (const int code = connect(context, invocation); code != kExitOk) return code;
   Progress progress(context.world, invocation);
   ClusterLink link(context, invocation, progress);

@@ -14,6 +14,7 @@
 
 #include "base/plumbing/json_reader.h"
 #include "base/text.h"
+#include "node/ctl/invocation/stray_characters.h"
 #include "node/ctl/jobs/cluster_link.h"
 #include "node/ctl/runners/show.h"
 
@@ -216,7 +217,8 @@ Result<std::string> read_standby_credential(Context& context, const std::string&
   std::string text(kBytesMax, '\0');
   in.get(text.data(), static_cast<std::streamsize>(text.size()));
   text.resize(static_cast<std::size_t>(in.gcount()));
-  const auto is_text = [](char c) { return (c >= ' ' && c <= '~') || c == '\r' || c == '\t'; };
+  text = std::string(without_stray_characters(text));
+  const auto is_text = [](char c) { return c >= ' ' && c <= '~'; };
   if (text.empty() || !std::ranges::all_of(text, is_text))
     return make_error(Errc::invalid_argument, fmt::format("{} holds no standby credential",
                                                           path == "-" ? "standard input" : path));
