@@ -15,6 +15,7 @@
 #include "node/backup/selection.h"
 #include "node/ctl/backup/create.h"
 #include "node/ctl/backup/restore.h"
+#include "node/ctl/invocation/dry_run.h"
 #include "node/ctl/output/format.h"
 
 namespace warren::ctl {
@@ -159,11 +160,8 @@ int run_backup(Context& context, const Invocation& invocation) {
     return refuse("the name of the file or directory is empty.");
   if (const std::int64_t pace = integer_in(invocation.args, "pace", 100); pace < 1 || pace > 100)
     return bad_argument(context, invocation, "--pace is a percentage from 1 to 100");
-  if (invocation.flag("dry_run") && name != "restore") {  // as for other commands
-    if (!invocation.globals.quiet && !invocation.globals.silent)
-      context.world.out << "Dry run: nothing was done.\n";
-    return kExitOk;
-  }
+  if (invocation.flag("dry_run") && name != "restore")
+    return print_line_checked(context, invocation);
   // A closed pipe and a limit on the size of files are reported as errors of a write.
   if (name == "create" || name == "restore") {
     (void)std::signal(SIGPIPE, SIG_IGN);

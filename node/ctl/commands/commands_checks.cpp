@@ -1,5 +1,6 @@
 // The checks and reports that came with RabbitMQ 3.13 and 4.
 #include "node/ctl/invocation/command.h"
+#include "node/ctl/plans/plans.h"
 #include "node/ctl/runners/check_findings.h"
 #include "node/ctl/runners/runners.h"
 
@@ -69,7 +70,8 @@ const Command kCheckTable[] = {
      .summary = "Removes the keys that begin with ha- from all policies and operator policies",
      .flags = kApp | kAllVhosts | kCheck,
      .banner = "Will remove keys that enable classic queue mirroring from all regular and "
-               "operator policies"},
+               "operator policies",
+     .plan = plan_remove_mirroring},
     {.name = "message_size_stats",
      .scopes = kDiagnostics,
      .group = Group::observe,

@@ -3,6 +3,7 @@
 #include "node/ctl/balancing/empty_node.h"
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/migrate/migrate_command.h"
+#include "node/ctl/plans/plans.h"
 #include "node/ctl/runners/check_findings.h"
 #include "node/ctl/runners/last_resort.h"
 #include "node/ctl/runners/runners.h"
@@ -57,7 +58,8 @@ const Command kTable[] = {
      .flags = kApp,
      .banner = "Clustering node {node} with {node_to_join}",
      .old_banner = "Clustering node {node} with {node_to_join} ...",
-     .run = run_join_cluster},
+     .run = run_join_cluster,
+     .plan = plan_wipe_node},
     {.name = "change_cluster_node_type",
      .group = Group::cluster,
      .summary = "Makes a member a disc node, a RAM node or a witness",
@@ -65,7 +67,8 @@ const Command kTable[] = {
      .flags = kApp | kCheck,
      .banner = "Turning {node} into a {node_type} node",
      .old_banner = "Turning {node} into a {node_type} node ...",
-     .run = run_change_type},
+     .run = run_change_type,
+     .plan = plan_change_node_type},
     {.name = "rotate_cookie",
      .group = Group::cluster,
      .summary = "Changes the shared cookie without stopping: stage on every node, commit, retire",
@@ -78,7 +81,8 @@ const Command kTable[] = {
      .options = "offline!",
      .flags = kApp | kCheck,
      .banner = "Removing node {node_to_forget} from the cluster",
-     .run = run_forget_node},
+     .run = run_forget_node,
+     .plan = plan_forget_node},
     {.name = "rename_cluster_node",
      .group = Group::cluster,
      .summary = "Renames members in the node's own state: old1 new1 old2 new2 ...",
@@ -109,7 +113,8 @@ const Command kTable[] = {
      .group = Group::cluster,
      .summary = "Lets this disc node go on, without a restart, after the only other disc node is lost",
      .flags = kApp | kCheck,
-     .banner = "Node {node} is to go on alone ..."},
+     .banner = "Node {node} is to go on alone ...",
+     .plan = plan_go_on_alone},
     {.name = "force_recover",
      .scopes = kCtl | kQueues,
      .group = Group::replication,
@@ -147,7 +152,8 @@ const Command kTable[] = {
      .options = "username=str,u password-file=str cacertfile=str certfile=str keyfile=str ports=str "
                 "retained-topics=str stream-names=str vhost=str,p back! force! gradual!",
      .flags = kApp,
-     .run = run_migrate},
+     .run = run_migrate,
+     .plan = plan_migrate},
     {.name = "standby",
      .group = Group::cluster,
      .summary = "Runs a standby cluster. Actions: credential (on the primary), follow <address>..., status, wait, "
@@ -155,7 +161,8 @@ const Command kTable[] = {
      .arguments = "action addresses*",
      .options = "credential-file=str discard-data! force! max-lag=num rotate! revoke!",
      .flags = kApp | kAllVhosts,
-     .run = run_standby},
+     .run = run_standby,
+     .plan = plan_standby},
     {.name = "explain",
      .scopes = kBoth,
      .group = Group::observe,
@@ -228,7 +235,8 @@ const Command kTable[] = {
      .arguments = "name node_name",
      .flags = kApp | kVhost | kCheck,
      .banner = "Removing a replica of queue {name} on node {node_name}...",
-     .run = run_member},
+     .run = run_member,
+     .plan = plan_delete_copy},
     {.name = "transfer_leadership",
      .scopes = kQueues,
      .group = Group::replication,
@@ -269,7 +277,8 @@ const Command kTable[] = {
      .banner = "Shrinking quorum queues on {node_name}...\n",
      .columns = "vhost name size=number result",
      .default_columns = "vhost name size result",
-     .run = run_grow},
+     .run = run_grow,
+     .plan = plan_shrink},
     {.name = "rebalance",
      .scopes = kQueues,
      .group = Group::replication,
@@ -359,7 +368,8 @@ const Command kTable[] = {
      .options = "spread=int",
      .flags = kApp,
      .banner = "Will put node {node} into maintenance mode. The node will no longer serve any "
-               "client traffic!"},
+               "client traffic!",
+     .plan = plan_stop_node},
     {.name = "revive",
      .scopes = kUpgrade,
      .group = Group::operations,

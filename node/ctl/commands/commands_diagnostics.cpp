@@ -1,5 +1,6 @@
 // Health checks and questions of rabbitmq-diagnostics.
 #include "node/ctl/invocation/command.h"
+#include "node/ctl/plans/plans.h"
 #include "node/ctl/runners/check_findings.h"
 #include "node/ctl/runners/runners.h"
 
@@ -47,7 +48,8 @@ const Command kTable[] = {
      .arguments = "name",
      .options = "exchange! local! force!",
      .flags = kApp | kVhost | kCheck,
-     .banner = "Taking queue '{name}' in vhost '{vhost}' out of service ..."},
+     .banner = "Taking queue '{name}' in vhost '{vhost}' out of service ...",
+     .plan = plan_fail_queue},
     {.name = "is_running",
      .scopes = kDiagnostics,
      .group = Group::observe,

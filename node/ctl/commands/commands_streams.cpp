@@ -1,6 +1,7 @@
 // The commands for streams: their replicas, the status of each replica, super streams, and the
 // clients of the stream protocol.
 #include "node/ctl/invocation/command.h"
+#include "node/ctl/plans/plans.h"
 #include "node/ctl/runners/runners.h"
 
 namespace warren::ctl {
@@ -37,14 +38,16 @@ const Command kStreamCommands[] = {
      .arguments = "name node_name",
      .flags = kApp | kVhost | kCheck,
      .banner = "Removing a replica of queue {name} on node {node_name}...",
-     .run = run_member},
+     .run = run_member,
+     .plan = plan_delete_copy},
     {.name = "set_stream_retention_policy",
      .scopes = kStreams,
      .group = Group::policies,
      .summary = "Sets how long a stream keeps its messages, for example 7D",
      .arguments = "name policy",
      .flags = kApp | kVhost | kCheck,
-     .banner = "Setting retention policy of stream {name} to {policy} ..."},
+     .banner = "Setting retention policy of stream {name} to {policy} ...",
+     .plan = plan_stream_retention},
     {.name = "add_super_stream",
      .scopes = kStreams,
      .group = Group::queues,
@@ -63,7 +66,8 @@ const Command kStreamCommands[] = {
      .arguments = "name",
      .options = "force!",
      .flags = kApp | kVhost | kCheck,
-     .banner = "Deleting super stream {name} ..."},
+     .banner = "Deleting super stream {name} ...",
+     .plan = plan_delete_super_stream},
     {.name = "list_stream_connections",
      .scopes = kAllTools,
      .group = Group::observe,
@@ -135,7 +139,8 @@ const Command kStreamCommands[] = {
      .summary = "Erases the offset that a stream has stored for a consumer",
      .options = "stream=str reference=str",
      .flags = kApp | kVhost | kCheck,
-     .banner = "Resetting stored offset ..."},
+     .banner = "Resetting stored offset ...",
+     .plan = plan_reset_offset},
     {.name = "activate_stream_consumer",
      .scopes = kStreams,
      .group = Group::queues,

@@ -30,7 +30,7 @@ constexpr std::string_view kGeneralOptions =
     "                 | --formatter   | alternative result formatter: table, pretty_table, json,\n"
     "                 |               | json_stream, csv, erlang, string\n"
     "                 | --no-table-headers | tables without the header row\n"
-    "                 | --dry-run     | check the command line and do nothing\n"
+    "                 | --dry-run     | show what the command would destroy, and do nothing\n"
     "                 | --erlang-cookie <cookie> | use this cookie instead of the file's\n"
     "                 | --legacy-output | old banners, no header rows, cluster_status as a term\n";
 

@@ -5,9 +5,11 @@
 
 #include "base/error_cause.h"
 #include "node/ctl/invocation/context.h"
+#include "node/ctl/invocation/dry_run.h"
 #include "node/ctl/invocation/help.h"
 #include "node/ctl/invocation/parse.h"
 #include "node/ctl/invocation/row_printer.h"
+#include "node/ctl/invocation/stray_characters.h"
 #include "node/ctl/invocation/suggest.h"
 #include "node/ctl/output/format.h"
 
@@ -107,13 +109,11 @@ int run(Surroundings& world, unsigned scope, const std::vector<std::string>& arg
   }
   if (const int bad = check_vhost_option(context, invocation); bad != kExitOk) return bad;
   if (const int bad = check_json_arguments(context, invocation); bad != kExitOk) return bad;
-  if (invocation.globals.dry_run) {
-    if (!invocation.globals.quiet && !invocation.globals.silent)
-      world.out << "Dry run: nothing was done.\n";
-    return kExitOk;
-  }
-  if (invocation.command->run != nullptr) return invocation.command->run(context, invocation);
-  return run_plain(context, invocation);
+  const int code = invocation.globals.dry_run           ? run_dry(context, invocation)
+                   : invocation.command->run != nullptr ? invocation.command->run(context, invocation)
+                                                        : run_plain(context, invocation);
+  if (!invocation.machine()) world.err << stray_character_warnings(invocation, code != kExitOk);
+  return code;
 }
 
 int run_with_banner(Context& context, const Invocation& invocation, const std::string& banner,

@@ -1,1 +1,1 @@
-warren_test(ctl_test DEPS warren_ctl ZLIB::ZLIB warren_transport FOLDERS invocation output runners)
+warren_test(ctl_test DEPS warren_ctl ZLIB::ZLIB warren_transport FOLDERS invocation jobs output plans runners)
