@@ -8,6 +8,7 @@
 #include "node/main/allocator.h"
 #include "node/config/logging/log_outputs.h"
 #include "node/control/admin.h"
+#include "node/control/definitions/definitions_follower.h"
 #include "node/control/verdict/conditions.h"
 #include "node/offline/store_tool.h"
 #include "node/queues/queue/faults/fault_boundary.h"
@@ -110,6 +111,7 @@ int server_main(const std::vector<std::string>& args) {
   running.warnings = std::make_unique<warren::server::WarningWatch>(running, warren::server::warnings_of_node);
   running.standby = std::make_shared<warren::server::StandbyService>(running);
   running.migration = std::make_shared<warren::server::MigrationService>(running);
+  const warren::server::DefinitionsFollower follower(running);
   const int exit_code = running.run();
   running.migration.reset();
   running.standby.reset();  // before the node's loop

@@ -1,5 +1,6 @@
 // Virtual hosts, policies, parameters, definitions.
 #include "node/ctl/backup/backup_command.h"
+#include "node/ctl/definitions/definitions_command.h"
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/plans/plans.h"
 #include "node/ctl/runners/policy_changes.h"
@@ -317,6 +318,20 @@ const Command kTable[] = {
      .flags = kApp | kVhost | kCheck,
      .banner = "Activating '{name}' in vhost '{vhost}' ...",
      .plan = plan_activate_queue},
+    {.name = "definitions",
+     .group = Group::definitions,
+     .summary = "Compares the cluster with a file or folder of definitions (diff), or changes it to "
+                "match (apply)",
+     .option_help =
+         "--vhost <name>\n\tchanges only the objects of this virtual host; may be repeated\n"
+         "--prune\n\tremoves the objects that are not named; needs --vhost or --all-vhosts\n"
+         "--all-vhosts\n\tprunes all virtual hosts, and the users\n"
+         "--dry-run\n\tshows the plan, and fails if it could not be applied\n"
+         "--force\n\taccepts the risks of the plan, such as dropped messages\n",
+     .arguments = "action file",
+     .options = "vhost=many,p prune! all-vhosts! dry-run! force!",
+     .flags = kApp,
+     .run = run_definitions},
     {.name = "export_definitions",
      .group = Group::definitions,
      .summary = "Writes users, virtual hosts, queues, exchanges, bindings, policies to a file "

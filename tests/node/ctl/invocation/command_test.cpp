@@ -676,6 +676,8 @@ TEST(TableTest, EveryRowOfTheCommandTableIsWellFormed) {
       if (command->name == "backup" && (option.name == "vhost" || option.name == "dry-run")) continue;
       // Without --vhost a migration has all vhosts too.
       if (command->name == "migrate" && option.name == "vhost") continue;
+      // So have definitions, and their dry run shows a plan.
+      if (command->name == "definitions" && (option.name == "vhost" || option.name == "dry-run")) continue;
       for (const GlobalOption& global : global_options())
         EXPECT_NE(option.name, global.name) << command->name;
     }
