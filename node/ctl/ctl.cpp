@@ -62,6 +62,7 @@ std::string read_line(const std::string& prompt) {
     std::cout << "\n";
   }
   if (!line.empty() && line.back() == '\r') line.pop_back();
+  if (line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);  // a file's byte order mark
   return line;
 }
 

@@ -19,6 +19,7 @@ bool names_secret(std::string_view key) {
       "access_key", "private_key", "signing_key",   "_pass"};
   std::string name = to_lower(key);
   std::ranges::replace(name, '-', '_');
+  if (name.ends_with("_module") || name.ends_with("_file")) return false;
   return name == "pass" || name.find("password") != kNotInText ||
          name.find("secret") != kNotInText ||
          std::ranges::any_of(kEndings, [&](std::string_view end) { return name.ends_with(end); });
@@ -59,6 +60,13 @@ class SecretMarks {
     for (auto at = text_.find_first_of("=:"); at != kNotInText;
          at = text_.find_first_of("=:", at + 1))
       mark_assignment(at);
+    constexpr std::string_view kOfCookie = "fingerprint ";
+    for (auto at = text_.find(kOfCookie); at != kNotInText; at = text_.find(kOfCookie, at + 1)) {
+      const std::size_t from = at + kOfCookie.size();
+      const std::size_t end =
+          std::min(text_.find_first_not_of("0123456789abcdef", from), text_.size());
+      if (end - from >= 8) mark(from, end);
+    }
     for (auto at = text_.find("eyJ"); at != kNotInText;) {  // {" in base64
       std::size_t end = at;
       while (end < text_.size() && is_part_of_key(text_[end])) ++end;

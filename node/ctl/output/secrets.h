@@ -11,7 +11,7 @@ namespace warren::ctl {
 /// and the value of each key that names a secret. `key` is the name of the value itself.
 void hide_secrets(boost::json::value& value, std::string_view key = {});
 
-/// The same for a line of free text. It also hides JSON web tokens.
+/// The same for a line of free text. It also hides JSON web tokens and the fingerprints of cookies.
 std::string without_secrets(std::string_view line);
 
 }  // namespace warren::ctl

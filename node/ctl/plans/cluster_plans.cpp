@@ -122,9 +122,12 @@ void plan_go_on_alone(DryRun& run) {
                   "that node are lost.",
                   run.node()));
   const json::value view = run.ask("cluster_probe");
+  std::vector<std::string> others;
   for (const json::value& member : array_in(view, "members"))
     if (!flag_in(member, "ram") && !same_node(text_in(member, "name"), run.node()))
-      add_copies_on(run, text_in(member, "name"));
+      others.push_back(text_in(member, "name"));
+  if (others.size() != 1) return run.refuse("the cluster does not have exactly two disc nodes");
+  add_copies_on(run, others.front());
 }
 
 void plan_delete_copy(DryRun& run) {

@@ -168,7 +168,8 @@ class BundleGathering {
     Context context{world_, nullptr, node, true};
     if (const auto reached = try_connect(context, invocation_, kBundleConnectMs); !reached) {
       gaps_.push_back(fmt::format("node {} does not answer: {}", node, reached.error().text));
-      if (on_this_host(world_, host_of(node))) read_stopped_node(node);
+      if (reached.error().code != Errc::unauthenticated && on_this_host(world_, host_of(node)))
+        read_stopped_node(node);
       return;
     }
     NodeParts parts(context, invocation_);

@@ -15,6 +15,8 @@ TEST(SecretsInText, CredentialsAreHidden) {
       {"https://t0ken@host/f?sig=abc x", "https://(hidden)@host/f?sig=(hidden) x"},
       {R"({"api-key":"a \"b\" c","n":1})", R"x({"api-key":"(hidden)","n":1})x"},
       {"default_pass = guest   # default", "default_pass = (hidden)   # default"},
+      {"fingerprint be7d7332; file and fingerprint differ",
+       "fingerprint (hidden); file and fingerprint differ"},
       {"Authorization: Bearer abc def", "Authorization: (hidden) def"},
       {"user 'eyJhbGc.eyJzdWI.c2ln' - refused", "user '(hidden)' - refused"}};
   for (const auto& [given, wanted] : cases) EXPECT_EQ(without_secrets(given), wanted);

@@ -12,7 +12,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-/// These commands read, create, or make a change that another command undoes.
+/// These commands remove no message, object, right or copy.
 constexpr std::string_view kHarmlessCommands =
     "activate_stream_consumer add_member add_replica add_super_stream add_user alarms "
     "authenticate_user autocomplete cancel_sync_queue certificates cipher_suites "
