@@ -49,6 +49,18 @@ TEST(Comparison, TheNameOfAFederatedClusterDoesNotMove) {
   EXPECT_THAT(movable_definitions(all), ElementsAre(::testing::Truly(is_bridge)));
 }
 
+TEST(Comparison, AHashedHeaderGetsTheAlgorithmOfTheOldBroker) {
+  Estate estate;
+  estate.definitions = document(R"({"rabbit_version": "3.10.8", "exchanges": [
+      {"vhost": "/", "name": "x", "type": "x-consistent-hash", "arguments": {"hash-header": "h"}}]})");
+  json::object here =
+      document(import_text(movable_definitions(estate.definitions), estate).c_str());
+  EXPECT_EQ(here.at("exchanges").at(0).at("hash_algorithm"), "rabbitmq-3.10");
+  EXPECT_TRUE(exchanges_that_hash_otherwise(here, estate).empty());
+  here.at("exchanges").at(0).at("hash_algorithm") = "rabbitmq";
+  EXPECT_EQ(exchanges_that_hash_otherwise(here, estate).size(), 1U);
+}
+
 TEST(Comparison, AnImportedQueueGetsItsActualTypeAndTheOldBrokersLevel) {
   Estate estate;
   estate.definitions = document(R"({"rabbit_version": "4.2.5", "rabbitmq_version": "4.2.5",
