@@ -1,1 +1,1 @@
-warren_test(runtime_test DEPS warren_runtime FOLDERS timeline)
+warren_test(runtime_test DEPS warren_runtime FOLDERS crash timeline)
