@@ -57,4 +57,27 @@ Result<std::vector<metadata::Command>> read_definitions_path(const std::string& 
   return all;
 }
 
+broker::Statements try_definitions_path(const std::string& path, metadata::Catalogue catalogue,
+                                        const broker::ImportOptions& options) {
+  broker::Statements all;
+  const auto files = files_at(path);
+  if (!files) return {.refusals = {files.error()}};
+  for (const auto& file : *files) {
+    const auto text = read_file(file);
+    const broker::DefinitionsDocument document{file, text ? *text : ""};
+    auto read = text ? broker::read_documents({&document, 1}, catalogue, options, {.goes_on = true})
+                     : Result<broker::Statements>(text.error());
+    if (!read) {
+      all.refusals.push_back(read.error());
+      continue;
+    }
+    all.refusals.insert(all.refusals.end(), read->refusals.begin(), read->refusals.end());
+    for (auto& command : read->needed) {
+      (void)catalogue.apply(command);  // the import has tried it already
+      all.needed.push_back(std::move(command));
+    }
+  }
+  return all;
+}
+
 }  // namespace warren::server

@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/documents.h"
 
 #include <string>
 #include <vector>
@@ -14,5 +15,9 @@ namespace warren::server {
 Result<std::vector<metadata::Command>> read_definitions_path(const std::string& path,
                                                              metadata::Catalogue catalogue,
                                                              broker::ImportOptions options);
+
+/// The same, but it goes on behind each fault, and gives only `needed` and `refusals`.
+broker::Statements try_definitions_path(const std::string& path, metadata::Catalogue catalogue,
+                                        const broker::ImportOptions& options);
 
 }  // namespace warren::server

@@ -188,7 +188,7 @@ std::string fault_of_entry(const Config& config, const Entry& entry,
 }  // namespace
 
 std::vector<Error> protection_faults(const Config& config, const std::vector<UnreadSetting>& unread,
-                              const std::set<std::string>& plugins) {
+                                     const std::set<std::string>& plugins) {
   const auto refusal = [](const Origin& origin, const std::string& key, const std::string& fault) {
     return make_error(Errc::unsupported, fmt::format("{}: {}: {}", origin.text(), key, fault));
   };
@@ -202,9 +202,11 @@ std::vector<Error> protection_faults(const Config& config, const std::vector<Unr
       faults.push_back(refusal(entry.origin, entry.key, fault));
   }
   if (std::ranges::count(known_auth_backends(config), "ldap") > 0)
-    if (const auto backend = make_ldap_settings(config); !backend) faults.push_back(backend.error());
+    if (const auto backend = make_ldap_settings(config); !backend)
+      faults.push_back(backend.error());
   if (std::ranges::count(known_auth_backends(config), "http") > 0)
-    if (const auto backend = make_http_auth_settings(config); !backend) faults.push_back(backend.error());
+    if (const auto backend = make_http_auth_settings(config); !backend)
+      faults.push_back(backend.error());
   return faults;
 }
 

@@ -19,7 +19,7 @@ struct UnreadSetting {
 
 /// `plugins` are the enabled ones. Each error has the origin and the key of its setting.
 std::vector<Error> protection_faults(const Config& config, const std::vector<UnreadSetting>& unread,
-                              const std::set<std::string>& plugins);
+                                     const std::set<std::string>& plugins);
 
 /// Sets the options that follow from others: room for a token in the first frame, the lower of the
 /// two limits of connections, and no rates if that deprecated feature is denied.

@@ -12,6 +12,8 @@
 #include "node/control/verdict/conditions.h"
 #include "node/offline/store_tool.h"
 #include "node/queues/queue/faults/fault_boundary.h"
+#include "node/runtime/check/start_check.h"
+#include "node/runtime/crash/signal_stack.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/node.h"
 #include "node/runtime/warning_watch.h"
@@ -39,7 +41,7 @@
 namespace {
 
 constexpr std::string_view kUsage =
-    "usage: rabbitmq-server [-detached] [-n NODE] [--set key=value ...]\n"
+    "usage: rabbitmq-server [-detached | --check] [-n NODE] [--set key=value ...]\n"
     "       warren server|ctl|perf|store ...\n";
 
 /// As a daemon: no terminal, own session, output to nowhere. The parent returns at once.
@@ -58,13 +60,15 @@ bool detach() {
 int server_main(const std::vector<std::string>& args) {
   warren::prepare_allocator();
   warren::release_code_pages();
-  bool detached = false;
+  bool detached = false, only_checks = false;
   std::string node;
   std::vector<warren::config::Override> overrides;
   for (std::size_t i = 0; i < args.size(); ++i) {
     const std::string& arg = args[i];
     if (arg == "-detached" || arg == "--detached") {
       detached = true;
+    } else if (arg == "--check") {
+      only_checks = true;
     } else if ((arg == "-n" || arg == "--node") && i + 1 < args.size()) {
       node = args[++i];
     } else if (arg == "--set" && i + 1 < args.size() && args[i + 1].find('=') != std::string::npos) {
@@ -89,6 +93,7 @@ int server_main(const std::vector<std::string>& args) {
     std::fprintf(stderr, "\nBOOT FAILED\n===========\nError: %s\n\n", as_owner.error().text.c_str());
     return 77;
   }
+  if (only_checks) return warren::server::check_start(overrides, node);
   warren::server::make_files_private();
   auto config = warren::config::load_this_config(overrides, node);
   if (!config) {
@@ -127,6 +132,13 @@ int run_tools(char** argv) {
 }
 
 }  // namespace
+
+#ifndef WARREN_SANITIZED
+/// Takes the place of the C library's function, also for the threads of other libraries.
+extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*run)(void*), void* argument) noexcept {
+  return warren::server::create_thread_with_signal_stack(thread, attributes, run, argument);
+}
+#endif
 
 int main(int argc, char** argv) {
   std::string_view name = argc > 0 ? argv[0] : "warren";

@@ -108,7 +108,9 @@ class Importer {
       if (of_cluster && !options_.vhost.empty()) continue;
       for (ParsedDocument& one : documents) {
         current_ = &one;
-        if (auto ok = each(key, take); !ok) return in_document(one.source, ok.error());
+        const auto ok = each(key, take);
+        if (!ok && !rules_.goes_on) return in_document(one.source, ok.error());
+        if (!ok) stated_.refusals.push_back(in_document(one.source, ok.error()));
       }
     }
     return std::move(stated_);
@@ -165,18 +167,28 @@ class Importer {
     for (std::size_t i = 0; i < list->size(); ++i) {
       const auto* object = (*list)[i].if_object();
       std::string what = fmt::format("{}[{}]", key, i);
-      if (object == nullptr) return make_error(Errc::invalid_argument, what + " is not an object");
-      Fields fields(*object, std::move(what));
-      const auto ok = (this->*take)(fields);
+      Result<void> ok;
+      if (object == nullptr) {
+        ok = make_error(Errc::invalid_argument, what + " is not an object");
+      } else {
+        Fields fields(*object, std::move(what));
+        ok = (this->*take)(fields);
+      }
       if (ok) continue;
-      if (!options_.refused) return with_place(ok.error(), key, i);
-      options_.refused->push_back(ok.error().text);
+      if (rules_.goes_on)
+        stated_.refusals.push_back(in_document(current_->source, with_place(ok.error(), key, i)));
+      else if (options_.refused && object != nullptr)
+        options_.refused->push_back(ok.error().text);
+      else
+        return with_place(ok.error(), key, i);
     }
     return {};
   }
 
   /// A document of several lines is what somebody wrote: they look for the place.
   Error with_place(Error error, const char* list, std::size_t index) const {
+    constexpr std::size_t kPlacesMax = 500;  // Each place takes a pass over the text.
+    if (stated_.refusals.size() >= kPlacesMax) return error;
     if (const std::string& text = current_->source.text; text.find('\n') != std::string::npos)
       error.text += fmt::format(" ({})", strict_json(text).place_of_item(list, index));
     return error;

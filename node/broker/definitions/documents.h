@@ -20,6 +20,7 @@ struct DocumentRules {
   /// The documents describe a wanted state. One without a list of definitions, or with a misspelt
   /// one, is then refused, and a user without a password field keeps its password.
   bool describes_state{false};
+  bool goes_on{false};  ///< a faulty object is left out, and added to Statements::refusals
 };
 
 struct Statements {
@@ -29,6 +30,7 @@ struct Statements {
   /// The errors in the definitions of existing queues and exchanges, which an import skips.
   std::vector<std::string> faults;
   std::set<std::string, std::less<>> lists;  ///< the keys of the lists that the documents have
+  std::vector<Error> refusals;               ///< each with its document and its line
 };
 
 /// An object may refer to one in any other document. Errors: those of import_definitions().
