@@ -4,8 +4,8 @@
 
 #include <charconv>
 #include <filesystem>
-#include <mutex>
 #include <string_view>
+#include <utility>
 
 #include "storage/disc/log_files.h"
 
@@ -36,15 +36,20 @@ BatchCount BatchCount::read(const std::string& directory) {
   return newest;
 }
 
-bool BatchCount::write(const std::string& directory) const {
-  static std::mutex writing;  // several threads of RocksDB may delete log files at once
-  const std::lock_guard lock(writing);
-  const BatchCount old = read(directory);
-  if (old.file >= file) return true;
-  const std::string path = count_mark(directory, *this);
+BatchCountKeeper::BatchCountKeeper(std::string directory)
+    : directory_(std::move(directory)), written_(BatchCount::read(directory_)) {}
+
+void BatchCountKeeper::keep(const BatchCount& count) {
+  const std::lock_guard lock(mutex_);
+  // An opening counts on from the newest log with batches, whose own deletion comes here too.
+  if (count.file <= written_.file || count.file < durable_log_) return;
+  const std::uint64_t finished = finished_;
+  const std::string path = count_mark(directory_, count);
   std::error_code ignored;  // write_mark() then creates the file
-  if (old.file != 0) std::filesystem::rename(count_mark(directory, old), path, ignored);
-  return write_mark(directory, path);
+  if (written_.file != 0) std::filesystem::rename(count_mark(directory_, written_), path, ignored);
+  if (!write_mark(directory_, path)) return;
+  written_ = count;
+  durable_log_ = finished;
 }
 
 }  // namespace warren::storage

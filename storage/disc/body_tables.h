@@ -31,6 +31,8 @@ class BodyTables {
   /// A file that was made before the Unix time `purge_before` is rewritten for any dead body.
   ReclaimPlan plan(const FloorSnapshot& floors, const IsGone& is_gone, ReclaimRound round,
                    std::uint64_t purge_before);
+  /// As of the last refresh().
+  std::size_t file_count() const { return tables_.size(); }
 
  private:
   struct Table {

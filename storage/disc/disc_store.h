@@ -28,9 +28,8 @@ struct DiscOptions {
   /// All write-ahead files together; bounds the replay after a crash.
   std::uint64_t wal_bytes_max{256u << 20};
   /// Write-ahead files kept to be written over again: a sync then costs a third less. A store that is written to lets go of
-  /// many at once, when a family with few rows has written them out: as many as `wal_bytes_max` holds.
-  /// That is more than 20, because large messages end a write buffer of 16 MiB early.
-  std::size_t spare_logs_max{32};
+  /// many at once, when a family with few rows has written them out: all that `wal_bytes_max` holds, and a few more.
+  std::uint64_t spare_log_bytes_max{512u << 20};
   /// Threads for flush and compaction, started when first needed.
   int background_jobs{2};
   std::size_t block_cache_bytes{8u << 20};

@@ -1,7 +1,7 @@
 #include "storage/disc/log_files.h"
 
 #include "base/plumbing/durable_file.h"
-#include "storage/disc/batch_count.h"
+#include "storage/disc/wal_format.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -23,6 +23,13 @@ constexpr std::string_view kBase = ".base-";
 constexpr std::string_view kSpare = "spare-";
 
 bool is_log(const std::string& name) { return name.ends_with(".log"); }
+
+std::uint64_t log_number(const std::string& path) {
+  const std::string file = fs::path(path).filename().string();
+  std::uint64_t number = 0;
+  std::from_chars(file.data(), file.data() + file.size(), number);
+  return number;
+}
 
 std::vector<std::string> spares(const std::string& directory) {
   std::vector<std::string> out;
@@ -84,65 +91,104 @@ bool clear_spares(const std::string& directory) {
   return found.empty() || static_cast<bool>(sync_directory(directory));
 }
 
-LogSpace log_space(const std::string& directory) {
+LogFiles::LogFiles(std::shared_ptr<rocksdb::FileSystem> base, std::string directory,
+                   std::uint64_t spare_bytes_max, std::shared_ptr<Room> room)
+    : FileSystemWrapper(std::move(base)), directory_(std::move(directory)), spare_bytes_max_(spare_bytes_max),
+      room_(std::move(room)), count_(directory_) {
+  if (const auto found = wal_files(directory_))
+    for (const auto& [number, path] : *found) logs_.emplace(number, Log{path});
+}
+
+LogSpace LogFiles::space() const {
+  std::vector<std::string> paths;
+  {
+    std::lock_guard lock(mutex_);
+    for (const auto& [number, log] : logs_) paths.push_back(log.path);
+  }
   LogSpace out;
-  std::error_code failed;
-  for (const auto& entry : fs::directory_iterator(directory, failed)) {
+  for (const auto& path : paths) {
     struct stat info {};
-    if (!is_log(entry.path().string()) || ::stat(entry.path().c_str(), &info) != 0) continue;
+    if (::stat(path.c_str(), &info) != 0) continue;
     ++out.files;
     out.bytes += static_cast<std::uint64_t>(info.st_blocks) * 512;
   }
   return out;
 }
 
-LogFiles::LogFiles(std::shared_ptr<rocksdb::FileSystem> base, std::string directory,
-                   std::size_t spares_max, std::shared_ptr<Room> room)
-    : FileSystemWrapper(std::move(base)), directory_(std::move(directory)), spares_max_(spares_max),
-      room_(std::move(room)) {}
-
 void LogFiles::drop_spares(std::size_t keep) {
-  const auto found = spares(directory_);
-  for (std::size_t at = keep; at < found.size(); ++at) {
-    // An open file keeps its blocks, so the slow part of the deletion happens outside the lock.
-    const int fd = ::open(found[at].c_str(), O_RDONLY | O_CLOEXEC);
-    {
-      std::lock_guard lock(mutex_);
-      ::unlink(found[at].c_str());
+  std::vector<std::string> dropped;
+  {
+    std::lock_guard lock(mutex_);
+    for (; spares_.size() > keep; spares_.pop_back()) {
+      spare_bytes_ -= spares_.back().bytes;
+      dropped.push_back(spares_.back().path);
     }
-    if (fd >= 0) ::close(fd);
   }
+  for (const auto& path : dropped) ::unlink(path.c_str());
 }
 
-std::string LogFiles::take_spare() {
-  const auto found = spares(directory_);
-  return found.empty() ? std::string() : found.front();
+/// One thread of RocksDB may close a log after another has deleted it. Closing cuts the file to its old
+/// length, so an open file must not take new batches.
+std::optional<LogFiles::Spare> LogFiles::take_spare() {
+  std::lock_guard lock(mutex_);
+  const auto closed = std::find_if(spares_.rbegin(), spares_.rend(), [](const Spare& one) { return one.writer.expired(); });
+  if (closed == spares_.rend()) return std::nullopt;
+  Spare spare = std::move(*closed);
+  spares_.erase(std::next(closed).base());
+  spare_bytes_ -= spare.bytes;
+  return spare;
 }
 
-bool LogFiles::mark_base(const std::string& log) {
-  return write_mark(directory_, base_mark(log, last_number_.load(std::memory_order_relaxed)));
+bool LogFiles::keep_as_spare(const Log& log) {
+  if (room_ && room_->is_tight()) return false;
+  Spare spare{directory_ + "/" + std::string(kSpare), 0, log.writer};
+  if (!target()->GetFileSize(log.path, {}, &spare.bytes, nullptr).ok()) return false;
+  std::unique_lock lock(mutex_);
+  if (spare_bytes_ + spare.bytes >= spare_bytes_max_) return false;
+  spare.path += std::to_string(next_spare_++);
+  lock.unlock();
+  if (!target()->RenameFile(log.path, spare.path, {}, nullptr).ok()) return false;
+  lock.lock();
+  spare_bytes_ += spare.bytes;
+  spares_.push_back(std::move(spare));
+  return true;
 }
 
+/// RocksDB begins one log at a time.
 rocksdb::IOStatus LogFiles::NewWritableFile(const std::string& name,
                                             const rocksdb::FileOptions& options,
                                             std::unique_ptr<rocksdb::FSWritableFile>* result,
                                             rocksdb::IODebugContext* debug) {
   if (!is_log(name)) return target()->NewWritableFile(name, options, result, debug);
-  std::lock_guard lock(mutex_);
+  const auto before = newest();
   // Otherwise a loss of power could keep unsynced batches of the new file and lose those before them,
   // which the next opening would take for damage.
-  if (ahead_ && !ahead_->sync()) return rocksdb::IOStatus::IOError("cannot sync the log before", name);
-  const std::string spare = take_spare();
-  const bool reuse = !spare.empty() && mark_base(name);
-  std::error_code failed;
-  const std::uint64_t ready = reuse ? fs::file_size(spare, failed) : 0;
-  const auto status = reuse ? target()->ReuseWritableFile(name, spare, options, result, debug)
+  if (before && !before->sync()) return rocksdb::IOStatus::IOError("cannot sync the log before", name);
+  if (before && !before->is_empty()) count_.note_finished(newest_number_);
+  Log log{name};
+  const auto spare = take_spare();
+  std::uint64_t ready = 0;
+  // An operator who needs space may have deleted the spare.
+  if (spare && target()->GetFileSize(spare->path, {}, &ready, debug).ok()) log.mark = base_mark(name, last_number());
+  const bool reuse = !log.mark.empty() && write_mark(directory_, log.mark);
+  if (spare && !reuse) ::unlink(spare->path.c_str());
+  const auto status = reuse ? target()->ReuseWritableFile(name, spare->path, options, result, debug)
                             : target()->NewWritableFile(name, options, result, debug);
   if (!status.ok()) return status;
   if (reuse) reused_.fetch_add(1, std::memory_order_relaxed);
-  ahead_ = std::make_shared<WalPreallocator>(name, failed ? 0 : ready);
-  *result = std::make_unique<PreparedLog>(std::move(*result), ahead_);
+  const auto ahead = std::make_shared<WalPreallocator>(name, reuse ? ready : 0);
+  *result = std::make_unique<PreparedLog>(std::move(*result), ahead);
+  log.writer = ahead;
+  newest_number_ = log_number(name);
+  std::lock_guard lock(mutex_);
+  ahead_ = ahead;
+  logs_[newest_number_] = std::move(log);
   return status;
+}
+
+std::shared_ptr<WalPreallocator> LogFiles::newest() const {
+  std::lock_guard lock(mutex_);
+  return ahead_;
 }
 
 void LogFiles::prepare_ahead() {
@@ -150,34 +196,23 @@ void LogFiles::prepare_ahead() {
   // The first call must not count the bytes that the opening has replayed.
   const std::uint64_t recent = written - std::exchange(prepared_at_bytes_, written).value_or(written);
   if (room_ && room_->is_tight()) return;
-  std::shared_ptr<WalPreallocator> ahead;
-  {
-    std::lock_guard lock(mutex_);
-    ahead = ahead_;
-  }
-  if (ahead) ahead->prepare(recent);
+  if (const auto ahead = newest()) ahead->prepare(recent);
 }
 
+/// RocksDB's only flush thread deletes up to some hundred logs in a row, so each of them must be cheap.
 rocksdb::IOStatus LogFiles::DeleteFile(const std::string& name, const rocksdb::IOOptions& options,
                                        rocksdb::IODebugContext* debug) {
   if (!is_log(name)) return target()->DeleteFile(name, options, debug);
-  const std::string file = fs::path(name).filename().string();
-  BatchCount count{0, highest_number_.load(std::memory_order_relaxed)};
-  std::from_chars(file.data(), file.data() + file.size(), count.file);
-  // Not under mutex_, which the committer needs. A failure must not keep the space of the file.
-  (void)count.write(directory_);
-  const auto base = read_base(name);
-  const bool tight = room_ && room_->is_tight();
-  rocksdb::IOStatus status;
-  if (std::unique_lock lock(mutex_); !tight && spares(directory_).size() < spares_max_) {
-    const std::string spare = directory_ + "/" + std::string(kSpare) + std::to_string(next_spare_++);
-    status = target()->RenameFile(name, spare, options, debug);
-  } else {
-    lock.unlock();  // Freeing the blocks can take tens of milliseconds.
-    status = target()->DeleteFile(name, options, debug);
+  const std::uint64_t number = log_number(name);
+  count_.keep({number, highest_number_.load(std::memory_order_relaxed)});
+  Log log{name};
+  {
+    std::lock_guard lock(mutex_);
+    if (auto known = logs_.extract(number)) log = std::move(known.mapped());
   }
+  const auto status = keep_as_spare(log) ? rocksdb::IOStatus::OK() : target()->DeleteFile(name, options, debug);
   // Only now: the mark must outlive the log file's name.
-  if (status.ok() && base != 0) ::unlink(base_mark(name, base).c_str());
+  if (status.ok() && !log.mark.empty()) ::unlink(log.mark.c_str());
   return status;
 }
 

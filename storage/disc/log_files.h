@@ -3,6 +3,7 @@
 // third less CPU and half the time, because its size and extents do not change.
 // Owner: open_disc_store; RocksDB's threads call it.
 
+#include "storage/disc/batch_count.h"
 #include "storage/disc/wal_preallocator.h"
 #include "storage/disc/room.h"
 
@@ -10,20 +11,29 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace warren::storage {
 
-/// Keeps deleted log files as spares and makes new log files out of them.
+struct LogSpace {
+  std::size_t files{0};
+  std::uint64_t bytes{0};  ///< as allocated
+};
+
+/// Keeps deleted log files as spares and makes new log files out of them. Only the constructor lists
+/// the directory, which also holds all table files.
 /// Invariant: before a spare becomes a log file, a synced empty file `<log>.base-<n>` beside it
 /// says that what it holds of batches up to number n is left over from before (see scan_wal).
 class LogFiles final : public rocksdb::FileSystemWrapper {
  public:
-  /// `spares_max`: more than these are really deleted; and all while `room` (may be null) is tight.
-  LogFiles(std::shared_ptr<rocksdb::FileSystem> base, std::string directory, std::size_t spares_max,
+  /// A log is really deleted if the spares would exceed `spare_bytes_max`, or while `room` (may be null) is tight.
+  /// Requires: the directory has no spares and no marks of reused logs.
+  LogFiles(std::shared_ptr<rocksdb::FileSystem> base, std::string directory, std::uint64_t spare_bytes_max,
            std::shared_ptr<Room> room);
 
   const char* Name() const override { return "warren.log_files"; }
@@ -49,20 +59,40 @@ class LogFiles final : public rocksdb::FileSystemWrapper {
   void prepare_ahead();
   /// Gives the space of the spares back, but for `keep` of them.
   void drop_spares(std::size_t keep);
+  /// Of the log files that are in use.
+  LogSpace space() const;
 
  private:
-  std::string take_spare();
-  bool mark_base(const std::string& log);
+  struct Log {
+    std::string path;
+    std::string mark{};                       ///< the path of its base mark; empty unless it was a spare
+    std::weak_ptr<WalPreallocator> writer{};  ///< expires when RocksDB has closed the file
+  };
+  struct Spare {
+    std::string path;
+    std::uint64_t bytes{0};
+    std::weak_ptr<WalPreallocator> writer;  ///< as that of the log that it was
+  };
+
+  std::shared_ptr<WalPreallocator> newest() const;
+  std::optional<Spare> take_spare();
+  /// Returns false if the log cannot become a spare, and is still there.
+  bool keep_as_spare(const Log& log);
 
   const std::string directory_;
-  const std::size_t spares_max_;
+  const std::uint64_t spare_bytes_max_;
   const std::shared_ptr<Room> room_;
   std::atomic<std::uint64_t> last_number_{0};
   std::atomic<std::uint64_t> highest_number_{0};
   std::atomic<std::uint64_t> bytes_{0};
   std::atomic<std::uint64_t> reused_{0};
   std::optional<std::uint64_t> prepared_at_bytes_;  // bytes() at the last prepare_ahead()
-  std::mutex mutex_;
+  std::uint64_t newest_number_{0};                  // of the log that NewWritableFile() began last
+  BatchCountKeeper count_;
+  mutable std::mutex mutex_;           // never held during a system call
+  std::map<std::uint64_t, Log> logs_;  // under mutex_: by number
+  std::vector<Spare> spares_;          // under mutex_: the newest is last
+  std::uint64_t spare_bytes_{0};       // under mutex_
   std::uint64_t next_spare_{0};  // under mutex_: names are never used twice in one run
   std::shared_ptr<WalPreallocator> ahead_;  // under mutex_: of the newest log file
 };
@@ -77,12 +107,5 @@ std::uint64_t read_base(const std::string& log);
 bool clear_bases(const std::string& directory);
 /// Removes the spares of an earlier run: which batches they hold is not known any more.
 bool clear_spares(const std::string& directory);
-
-struct LogSpace {
-  std::size_t files{0};
-  std::uint64_t bytes{0};  ///< as allocated
-};
-/// Of the log files that are in use.
-LogSpace log_space(const std::string& directory);
 
 }  // namespace warren::storage

@@ -43,10 +43,10 @@ Result<WalScan> check_log(const std::string& path, Logger& log) {
 
 /// On a full disc what the log holds is kept in memory until the floors are known: most of it may be dead, and need
 /// not be written to a table. Returns the size of the log's write buffer during the replay.
-std::size_t replay_buffer_bytes(const DiscOptions& options) {
+std::size_t replay_buffer_bytes(const DiscOptions& options, const LogFiles& log_files) {
   constexpr std::uint64_t kBeside = 64u << 20;
   if (!options.room) return options.log_write_buffer_bytes;
-  const std::uint64_t logs = log_space(options.path).bytes + kBeside;
+  const std::uint64_t logs = log_files.space().bytes + kBeside;
   if (options.room->free_bytes() >= logs) return options.log_write_buffer_bytes;
   return std::max(options.log_write_buffer_bytes, static_cast<std::size_t>(logs));
 }
@@ -86,7 +86,6 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   const auto secret = LogSecret::renew(options.path, scan->last_file);
 
   const std::size_t write_buffer = options.log_write_buffer_bytes;
-  const std::size_t replay_buffer = replay_buffer_bytes(options);
   auto open = std::make_shared<OpenDatabase>(std::move(*lock), options, log);
   if (auto loaded = open->lost->load(); !loaded) return loaded.error();
   constexpr std::uint64_t kDeferredTableBytes = 4 << 20;  // The start must not take longer with every gigabyte.
@@ -108,9 +107,10 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   database.info_log = std::make_shared<RocksLog>(log);
   auto files = with_deferred_restores(machine->GetFileSystem(), open->copies);
   if (open->room) files = std::make_shared<SpaceAwareFileSystem>(std::move(files), open->room);
-  open->log_files = std::make_shared<LogFiles>(std::move(files), options.path, options.spare_logs_max, open->room);
+  open->log_files = std::make_shared<LogFiles>(std::move(files), options.path, options.spare_log_bytes_max, open->room);
   open->log_files->set_last_number(scan->last_number);
   open->log_files->add_bytes(scan->bytes);
+  const std::size_t replay_buffer = replay_buffer_bytes(options, *open->log_files);
   open->flush_delay = std::make_shared<FlushDelay>(write_buffer, [files = open->log_files] { return files->bytes(); },
                                                    options.memory_short);
   database.listeners.push_back(open->flush_delay);
@@ -145,7 +145,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
     if (auto marked = mark_made(options.path); !marked) return marked.error();
   }
   open->reclaimer = std::make_unique<Reclaimer>(
-      Reclaimer::Links{*db, open->families, open->bodies, *open->floors, *open->log_files, options.path, open->room,
+      Reclaimer::Links{*db, open->families, open->bodies, *open->floors, *open->log_files, open->room,
                        *open->watch, log, *open->body_users},
       Reclaimer::Times{options.reclaim_interval, options.idle_interval, options.floors_wait, options.purge_age});
   open->scrub->run(*db, [&database = *open] {

@@ -71,7 +71,7 @@ void Reclaimer::run() {
 /// with few rows never does by itself.
 bool Reclaimer::holds_old_logs() const {
   constexpr std::uint64_t kWorthIt = 96 << 20;
-  const LogSpace logs = log_space(links_.directory);
+  const LogSpace logs = links_.log_files.space();
   return logs.files > 1 && (logs.bytes > kWorthIt || is_tight());
 }
 
@@ -285,9 +285,9 @@ std::size_t Reclaimer::reclaim_bodies(ReclaimRound round) {
 
 /// RocksDB never compacts bodies by itself, so a busy node would pile up dead files between two rounds.
 void Reclaimer::reclaim_bodies_early() {
-  constexpr std::uint64_t kFlushedBytes = 128 << 20;
   std::lock_guard lock(work_mutex_);
-  if (floors_.is_loaded() && links_.watch.log_bytes_flushed() - table_bytes_seen_ >= kFlushedBytes)
+  const std::uint64_t flushed = links_.watch.log_bytes_flushed() - table_bytes_seen_;
+  if (floors_.is_loaded() && flushed >= bytes_between_cheap_rounds(body_tables_.file_count()))
     reclaim_bodies(ReclaimRound::cheap);
 }
 

@@ -42,7 +42,6 @@ class Reclaimer {
     const BodyFamily& bodies;
     FloorTable& floors;
     LogFiles& log_files;
-    std::string directory;
     std::shared_ptr<Room> room;  ///< may be null
     Watch& watch;
     Logger& log;

@@ -34,6 +34,7 @@ class WalPreallocator {
   void end();
   /// Syncs all that has been appended. Returns false if the disc reports a failure.
   bool sync() const;
+  bool is_empty() const { return written_.load(std::memory_order_relaxed) == 0; }
 
  private:
   /// Returns false if the file takes no more zeros.

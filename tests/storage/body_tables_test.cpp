@@ -309,6 +309,11 @@ TEST(ReclaimPlanTest, DeletesAFileUnreadOnlyIfItIsCertainlyDeadAndOverlapsNoOthe
   EXPECT_EQ(plan_reclaiming(files, ReclaimRound::cheap).steps, steps);
 }
 
+TEST(ReclaimPlanTest, CheapRoundsExamineNoMoreFilesPerByteInALargerStore) {
+  EXPECT_EQ(bytes_between_cheap_rounds(0), 128U << 20);
+  EXPECT_GE(bytes_between_cheap_rounds(20'000), 10 * bytes_between_cheap_rounds(2'000));
+}
+
 TEST(ReclaimPlanTest, WaitsForAFileThatIsBeingDrainedUnlessTheDiscIsTight) {
   const std::vector draining{body_file(1, 9, kFullFile / 4)};
   const std::vector resting{body_file(1, 9, kFullFile / 4, kFullFile / 4)};

@@ -26,7 +26,7 @@ class DiscFullTest : public DiscLayoutTest {
     DiscOptions options;
     options.path = path();
     options.log_write_buffer_bytes = 8u << 20;
-    options.spare_logs_max = 0;
+    options.spare_log_bytes_max = 0;
     options.reclaim_interval = {};
     options.room = room_;
     options.on_broken = [this](const Error&) { ++broken_; };

@@ -66,4 +66,9 @@ ReclaimPlan plan_reclaiming(std::span<const BodyFile> files, ReclaimRound round)
   return plan;
 }
 
+std::uint64_t bytes_between_cheap_rounds(std::size_t files) {
+  constexpr std::uint64_t kLeastBytes = 128 << 20, kBytesPerFile = 128 << 10;
+  return std::max<std::uint64_t>(kLeastBytes, files * kBytesPerFile);
+}
+
 }  // namespace warren::storage

@@ -42,4 +42,8 @@ struct ReclaimPlan {
 /// Requires: `files` are all files of the family, ascending by `first`.
 ReclaimPlan plan_reclaiming(std::span<const BodyFile> files, ReclaimRound round);
 
+/// How many bytes are flushed between two cheap rounds. A round examines all files, so its cost for
+/// each written byte would otherwise grow with their number.
+std::uint64_t bytes_between_cheap_rounds(std::size_t files);
+
 }  // namespace warren::storage
