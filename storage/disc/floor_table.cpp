@@ -79,7 +79,8 @@ void FloorTable::on_wanted(std::function<void()> ask) {
   answered_.notify_all();
 }
 
-void FloorTable::ask_and_wait(std::chrono::milliseconds at_most) const {
+void FloorTable::ask_and_wait(std::chrono::milliseconds at_most, const std::function<bool()>& gives_up) const {
+  constexpr std::chrono::milliseconds kLook{2};
   std::uint64_t mine = 0;
   {
     std::lock_guard asking(ask_mutex_);
@@ -90,8 +91,11 @@ void FloorTable::ask_and_wait(std::chrono::milliseconds at_most) const {
     }
     ask_();
   }
-  std::unique_lock lock(answer_mutex_);
-  answered_.wait_for(lock, at_most, [&] { return answered_count_ >= mine || !can_ask_; });
+  const auto end = std::chrono::steady_clock::now() + at_most;
+  while (std::chrono::steady_clock::now() < end && !(gives_up && gives_up())) {
+    std::unique_lock lock(answer_mutex_);
+    if (answered_.wait_for(lock, gives_up ? kLook : at_most, [&] { return answered_count_ >= mine || !can_ask_; })) return;
+  }
 }
 
 void FloorTable::current() {

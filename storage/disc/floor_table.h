@@ -65,8 +65,9 @@ class FloorTable {
   std::uint64_t changes() const { return changes_.load(std::memory_order_relaxed); }
 
   void on_wanted(std::function<void()> ask);
-  /// Asks for fresh floors and waits for `current`, at most so long.
-  void ask_and_wait(std::chrono::milliseconds at_most) const;
+  /// Asks for fresh floors and waits for `current`, at most so long. `gives_up` may be empty; it is polled, and
+  /// returns true to end the wait.
+  void ask_and_wait(std::chrono::milliseconds at_most, const std::function<bool()>& gives_up = {}) const;
   void current();
 
  private:

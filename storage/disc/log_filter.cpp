@@ -34,7 +34,7 @@ std::unique_ptr<rocksdb::CompactionFilter> LogFilterFactory::CreateCompactionFil
     const rocksdb::CompactionFilter::Context& context) {
   // Asked again, because a filter may be made without asking first.
   if (!floors_->is_loaded()) return std::make_unique<LogFilter>(FloorSnapshot({}), *users_);
-  if (context.reason == rocksdb::TableFileCreationReason::kFlush) floors_->ask_and_wait(wait_);
+  if (context.reason == rocksdb::TableFileCreationReason::kFlush) floors_->ask_and_wait(wait_, writer_is_stalled_);
   return std::make_unique<LogFilter>(floors_->snapshot(), *users_);
 }
 

@@ -9,6 +9,7 @@
 #include <rocksdb/compaction_filter.h>
 
 #include <chrono>
+#include <functional>
 #include <memory>
 
 namespace warren::storage {
@@ -34,10 +35,11 @@ class LogFilter final : public rocksdb::CompactionFilter {
 
 class LogFilterFactory final : public rocksdb::CompactionFilterFactory {
  public:
-  /// `wait`: how long a flush waits for fresh floors.
+  /// `wait`: how long a flush waits for fresh floors. They come through the writer, so the wait ends when
+  /// `writer_is_stalled` returns true.
   LogFilterFactory(std::shared_ptr<const FloorTable> floors, std::shared_ptr<const BodyUsers> users,
-                   std::chrono::milliseconds wait)
-      : floors_(std::move(floors)), users_(std::move(users)), wait_(wait) {}
+                   std::chrono::milliseconds wait, std::function<bool()> writer_is_stalled)
+      : floors_(std::move(floors)), users_(std::move(users)), wait_(wait), writer_is_stalled_(std::move(writer_is_stalled)) {}
 
   /// Never during recovery, and never before all floors are known.
   bool ShouldFilterTableFileCreation(rocksdb::TableFileCreationReason reason) const override;
@@ -49,6 +51,7 @@ class LogFilterFactory final : public rocksdb::CompactionFilterFactory {
   std::shared_ptr<const FloorTable> floors_;
   std::shared_ptr<const BodyUsers> users_;
   std::chrono::milliseconds wait_;
+  std::function<bool()> writer_is_stalled_;
 };
 
 }  // namespace warren::storage

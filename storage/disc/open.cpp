@@ -116,8 +116,10 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   database.listeners.push_back(open->flush_delay);
   open->env = rocksdb::NewCompositeEnv(open->log_files);
   database.env = open->env.get();
+  // Nobody is asked for floors before the database is open.
+  const auto writer_is_stalled = [&opened = *open] { return stalls_writes(*opened.db); };
   auto families = column_families(
-      options, std::make_shared<LogFilterFactory>(open->floors, open->body_users, options.floors_wait),
+      options, std::make_shared<LogFilterFactory>(open->floors, open->body_users, options.floors_wait, writer_is_stalled),
       std::make_shared<CensusFactory>(open->floors, open->body_users), cache,
       make_named_body_filters(open->floors, open->body_users));
   auto body_options = body_family_options(families[static_cast<std::size_t>(Keyspace::log)].options, cache);

@@ -5,6 +5,7 @@
 #include "tests/storage/disc_support.h"
 
 #include <atomic>
+#include <future>
 #include <random>
 #include <set>
 #include <thread>
@@ -113,6 +114,32 @@ TEST_F(DiscFloorTest, FlushesWithTheFloorsItHasWhenNobodyAnswers) {
   store_->on_floors_wanted([] {});
   flush();
   EXPECT_EQ(present(1), range(11, 100));
+}
+
+/// The floors would come through the writer. The log's buffers fill in one case, and another family's in the other.
+TEST_F(DiscFloorTest, AFlushDoesNotWaitForFloorsWhileWritesAreStalled) {
+  for (const Keyspace space : {kLog, Keyspace::hard_state}) {
+    DiscOptions options;
+    options.path = dir_.path() + (space == kLog ? "/log" : "/other");
+    options.log_write_buffer_bytes = options.small_write_buffer_bytes = 64 << 10;
+    options.floors_wait = std::chrono::hours(1);
+    options.reclaim_interval = {};
+    const auto store = open_disc_store(options, log_).value();
+    store->floors_loaded();
+    std::atomic<int> asked{0};
+    store->on_floors_wanted([&] { ++asked; });
+    std::uint64_t last = 0;
+    const auto fill_buffers = [&](Keyspace into, int count) {
+      while (count-- > 0)
+        EXPECT_TRUE(store->write(one_put(into, log_key(1, ++last), std::string(100 << 10, 'v')), Durability::buffered));
+    };
+    fill_buffers(kLog, 3);
+    while (asked == 0) std::this_thread::yield();
+    EXPECT_EQ(store->stats().log_bytes_flushed, 0u) << "the flush waits while buffers are left";
+    auto writing = std::async(std::launch::async, fill_buffers, space, 20);
+    EXPECT_EQ(writing.wait_for(std::chrono::minutes(1)), std::future_status::ready);
+    store->on_floors_wanted(nullptr);
+  }
 }
 
 TEST_F(DiscFloorTest, IgnoresALowerFloor) {

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "storage/disc/bodies/body_family.h"
+#include "storage/disc/pacing/stall_watch.h"
 
 namespace warren::storage {
 namespace {
@@ -23,7 +24,7 @@ bool has_buffers_to_spare(rocksdb::DB* db) {
   std::uint64_t full = 0;
   if (db != nullptr)
     db->GetAggregatedIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &full);
-  return full < kFullBuffersMax;
+  return full < kFullBuffersMax && (db == nullptr || !stalls_writes(*db));
 }
 
 }  // namespace

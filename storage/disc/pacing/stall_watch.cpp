@@ -7,6 +7,13 @@
 
 namespace warren::storage {
 
+bool stalls_writes(rocksdb::DB& db) {
+  std::uint64_t stopped = 0, delayed_rate = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &stopped);
+  db.GetIntProperty(rocksdb::DB::Properties::kActualDelayedWriteRate, &delayed_rate);
+  return stopped != 0 || delayed_rate != 0;
+}
+
 void StallWatch::note_written(rocksdb::DB& db, Families families, std::uint64_t bytes) {
   constexpr std::uint64_t kBytesBetweenMeasurements = 512 << 10;
   unmeasured_bytes_ += bytes;

@@ -10,6 +10,9 @@
 
 namespace warren::storage {
 
+/// Whether RocksDB delays or stops writes at this moment.
+bool stalls_writes(rocksdb::DB& db);
+
 class StallWatch final : public rocksdb::EventListener {
  public:
   struct Families {
