@@ -82,7 +82,7 @@ def test_each_faulty_definition_is_reported_and_a_stored_vhost_is_none(env):
     folder = node.folder / "definitions"
     folder.mkdir()
     node.config_path.write_text(f"load_definitions = {folder}\n")
-    (folder / "a.json").write_text(json.dumps({"queues": [{"vhost": "/", "name": "q"}]}))
+    (folder / "a.json").write_text(json.dumps({"queues": [{"vhost": "stored", "name": "q"}]}))
     eq(check(node)[:2], (0, []))
     (folder / "b.json").write_text('{"queues": [\n{"name" "q"}]}')
     (folder / "c.json").write_text("""{"vhosts": [{"name": "v"}],

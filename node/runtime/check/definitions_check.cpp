@@ -45,14 +45,22 @@ class DefinitionsCheck {
   }
 
   void run() {
+    if (has_data_) assume_default_vhost();
     for (const std::string& path : settings_.definitions)
       judge(path, try_definitions_path(path, catalogue_, options_), has_data_);
+    if (catalogue_.users().empty()) assume_default_vhost();
     if (const std::string path = config_.get_string("definitions.follow.path"); !path.empty())
       judge(path, try_followed(path), true);
     for (const std::string& line : *options_.left_out) findings_.add_warning(line);
   }
 
  private:
+  void assume_default_vhost() {
+    metadata::PutVhost put;
+    put.def.name = settings_.access.default_vhost;
+    if (catalogue_.find_vhost(put.def.name) == nullptr) (void)catalogue_.apply(put);
+  }
+
   broker::Statements try_followed(const std::string& path) const {
     auto files = config::read_definition_files(path);
     if (!files) return {.refusals = {files.error()}};

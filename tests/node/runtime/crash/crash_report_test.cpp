@@ -29,14 +29,14 @@ volatile int depth_of_overflow = 0;
   depth_of_overflow = 1;
 }
 
-class CrashReportTest : public testing::Test {
+class CrashReportDeathTest : public testing::Test {
  protected:
-  CrashReportTest() {
+  CrashReportDeathTest() {
     EXPECT_NE(::mkdtemp(folder_.data()), nullptr);
     settings_.path = folder_ + "/log";
     settings_.file.on = true;
   }
-  ~CrashReportTest() override { std::filesystem::remove_all(folder_); }
+  ~CrashReportDeathTest() override { std::filesystem::remove_all(folder_); }
 
   void crash_by(void (*fault)()) {
     const rlimit no_core{};
@@ -56,7 +56,7 @@ class CrashReportTest : public testing::Test {
   config::LogSettings settings_;
 };
 
-TEST_F(CrashReportTest, AFailedAssertionFollowsTheQueuedLinesAndIsToldToTheNextStart) {
+TEST_F(CrashReportDeathTest, AFailedAssertionFollowsTheQueuedLinesAndIsToldToTheNextStart) {
   EXPECT_EXIT(crash_by([] { WARREN_ASSERT(depth_of_overflow == 7); }),
               testing::KilledBySignal(SIGABRT), "has crashed with SIGABRT");
   EXPECT_THAT(logged(),
@@ -66,13 +66,13 @@ TEST_F(CrashReportTest, AFailedAssertionFollowsTheQueuedLinesAndIsToldToTheNextS
   EXPECT_FALSE(log_earlier_crash(folder_, log));
 }
 
-TEST_F(CrashReportTest, AnUncaughtExceptionOfAnotherThreadIsNamed) {
+TEST_F(CrashReportDeathTest, AnUncaughtExceptionOfAnotherThreadIsNamed) {
   EXPECT_EXIT(crash_by([] { std::thread([] { throw std::runtime_error("no luck"); }).join(); }),
               testing::KilledBySignal(SIGABRT), "");
   EXPECT_THAT(logged(), HasSubstr("an exception was not caught: no luck"));
 }
 
-TEST_F(CrashReportTest, AStackOverflowOfAThreadThatBlocksSignalsNamesItsFunction) {
+TEST_F(CrashReportDeathTest, AStackOverflowOfAThreadThatBlocksSignalsNamesItsFunction) {
   const auto overflow = [] {
     std::thread([] {
       give_thread_a_signal_stack();
