@@ -13,6 +13,8 @@ namespace {
 constexpr Millis kCopiedAheadMs = 30'000;
 /// A larger run has a large message, whose copy would take too long.
 constexpr std::size_t kLargestCopiedRun = 1 << 20;
+/// A longer run is copied in parts, each of which takes half a slice at most.
+constexpr Position kExaminedAtOnce = 512;
 constexpr std::size_t kBytesPerCopy = 160;  // of the two trees and the block
 constexpr WorkUnits kExaminedMessageCost = 200, kCopiedMessageCost = 800;
 
@@ -64,12 +66,12 @@ void DueBodies::copy_from(const Run& run, Turn first) {
     state_.pay(kCopiedMessageCost);
     return true;
   };
-  const char* record = run.block->data() + run.base;
-  if (!copy(MessageView(record + state_.side.offset), first)) return;
+  if (!copy(Body{&run, state_.side}.message(), first)) return;
   const Millis until = std::max(first.first, state_.now_wall) + kCopiedAheadMs;
-  for (Position p = run.first; p < run.end(); ++p) {
-    const MessageView message(record);
-    record += message.record_size();
+  const Position begin = first.second - (first.second - run.first) % kExaminedAtOnce;
+  Cursor cursor = state_.side;
+  for (Position p = begin; p < std::min(run.end(), begin + kExaminedAtOnce); ++p) {
+    const MessageView message = Body{state_.ledger.open(cursor, p), cursor}.message();
     state_.pay(kExaminedMessageCost);
     const Turn turn{state_.host.due_ms(state_.queue, message), p};
     if (turn <= first || turn.first > until || (message.flags() & kRemembered) != 0) continue;

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "tests/node/queues/queue/queue_fixture.h"
 
@@ -23,15 +24,15 @@ class DueBodiesTest : public QueueTest {
     return body;
   }
   /// Messages that leave one after the other are in different entries.
-  void publish_scattered() {
+  void publish_scattered(int entries = kEntries) {
     def_.type = metadata::QueueType::quorum;
     def_.delays = true;
     QueueSettings settings;
     settings.delays = true;
     make(durable, settings);
-    for (int entry = 0; entry < kEntries; ++entry) {
+    for (int entry = 0; entry < entries; ++entry) {
       std::vector<Message> messages;
-      for (int turn = entry; turn < kMessages; turn += kEntries)
+      for (int turn = entry; turn < kMessages; turn += entries)
         messages.push_back(
             {body_of(turn), true, 0, static_cast<std::uint64_t>(kFirstDelay + turn)});
       publish(messages);
@@ -88,6 +89,15 @@ TEST_F(DueBodiesTest, ANodeThatIsShortOfMemoryMakesNoCopies) {
   publish_scattered();
   drain(2 * kEntries);
   EXPECT_LE(most_bytes_, index_bytes_ + 20'000);
+}
+
+TEST_F(DueBodiesTest, ALongEntryIsCopiedInParts) {
+  options_.resident_bytes_min = 0;
+  publish_scattered(2);
+  drain(1);
+  EXPECT_LT(most_bytes_, index_bytes_ + kBacklogBytes / 2);
+  drain();
+  EXPECT_LE(log_->read_count, 4);
 }
 
 TEST_F(DueBodiesTest, CopiedMessagesSurviveARestart) {
