@@ -6,6 +6,7 @@
 
 #include "cluster/membership/majority.h"
 #include "cluster/metadata/leases/leases.h"
+#include "cluster/metadata/repetition.h"
 #include "cluster/metadata/sweep.h"
 #include "cluster/replica/pacer.h"
 #include "cluster/replica/views/replica_memory.h"
@@ -91,6 +92,13 @@ bool concerns_leases(const metadata::Command& command) {
   using namespace metadata;
   return !is_one_of<PutCluster, PutMember, RemoveMember, MarkMember, DropTransient, ChangeReplica, KeepStream,
                     DeleteQueues, ChangeClientState, NoteFormerUse>(command);
+}
+
+/// An entry that is not applied yet may remove what the commands repeat.
+bool only_repeat(const std::vector<metadata::Command>& commands, const metadata::Catalogue& catalogue,
+                 const raft::Core& group) {
+  return !commands.empty() && group.applied_index() == group.log().last_index() &&
+         std::ranges::all_of(commands, [&](const auto& command) { return is_repetition(catalogue, command); });
 }
 
 }  // namespace
@@ -228,22 +236,27 @@ void MetadataGroup::propose(const std::vector<metadata::Command>& commands, meta
                                                   "changed, no answer from {}; nothing was changed",
                                                   missing()))));
   const bool leased = std::ranges::any_of(commands, concerns_leases);
-  proposer_.submit(
-      commands,
-      [this, leased,
-       done = after_sweep(commands, std::move(done))](std::vector<Result<void>> results) {
-        const bool made = std::any_of(results.begin(), results.end(),
-                                      [](const auto& r) { return r.has_value(); });
-        if (!made || stopped_) return done(std::move(results));
-        const raft::Index index = core()->commit_index();
-        std::function<void()> answer = [done, results = std::move(results)] { done(results); };
-        if (!leased) return fence_.wait(index, std::move(answer));
-        fence_.wait(index, [this, index, at = links_.loop.exact_clock().steady_ms(),
-                            answer = std::move(answer)]() mutable {
-          leases_->wait(index, at, std::move(answer));
-        });
-      },
-      metadata::Deadline::normal, requester);
+  metadata::ProposeDone decided = [this, leased,
+                                   done = after_sweep(commands, std::move(done))](std::vector<Result<void>> results) {
+    const bool made = std::any_of(results.begin(), results.end(), [](const auto& r) { return r.has_value(); });
+    if (!made || stopped_) return done(std::move(results));
+    const raft::Index index = core()->commit_index();
+    std::function<void()> answer = [done, results = std::move(results)] { done(results); };
+    if (!leased) return fence_.wait(index, std::move(answer));
+    fence_.wait(index, [this, index, at = links_.loop.exact_clock().steady_ms(), answer = std::move(answer)]() mutable {
+      leases_->wait(index, at, std::move(answer));
+    });
+  };
+  // With a lease, this node has applied every removal that has been answered. A repetition needs no commit then. It
+  // still waits for the fence, because the other nodes may not have applied the original yet.
+  if (proposer_.idle() && core() != nullptr && leases_->is_held() && only_repeat(commands, links_.owner.catalogue(), *core()))
+    links_.loop.defer([this, alive = std::weak_ptr<char>(alive_), decided = std::move(decided), count = commands.size()] {
+      if (alive.expired()) return;
+      decided(std::vector<Result<void>>(count));
+      links_.loop.want_turn();
+    });
+  else
+    proposer_.submit(commands, std::move(decided), metadata::Deadline::normal, requester);
   arm();
 }
 
