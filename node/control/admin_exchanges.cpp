@@ -104,16 +104,22 @@ void show_exchanges(const AdminCall& call, const DelayedMessages& delayed) {
       });
 }
 
+void show_delayed(const AdminCall& call, const metadata::QueueDef& def) {
+  if (const auto count = delayed_here(call, def))
+    call.sink->row({{"vhost", def.vhost}, {"name", def.name}, {"messages_delayed", *count}});
+}
+
 void list_delayed(AdminCall& call) {
-  call.in_slices("list_delayed", [walk = metadata::VhostWalk<>(call.vhosts())](
-                                     const AdminCall& call) mutable {
-    return walk.some(
-        call.broker().catalogue(), &metadata::Vhost::delays, 16,
-        [&](const auto& name, const auto& def) {
-          if (const auto count = delayed_here(call, def))
-            call.sink->row({{"vhost", def.vhost}, {"name", name}, {"messages_delayed", *count}});
-        });
-  });
+  if (call.args.contains("name")) {
+    if (const auto* def = call.broker().catalogue().find_delay(call.vhost(), call.text("name")))
+      show_delayed(call, *def);
+    return call.sink->done(json::object{});
+  }
+  call.in_slices("list_delayed",
+                 [walk = metadata::VhostWalk<>(call.vhosts())](const AdminCall& call) mutable {
+                   return walk.some(call.broker().catalogue(), &metadata::Vhost::delays, 16,
+                                    [&](const auto&, const auto& def) { show_delayed(call, def); });
+                 });
 }
 
 /// Each node knows the delayed messages of the exchanges whose queues it leads. A count that no
@@ -122,7 +128,9 @@ void list_exchanges(AdminCall& call) {
   const auto vhosts = call.vhosts();
   const bool any = std::any_of(vhosts.begin(), vhosts.end(), [&](const std::string& name) {
     const auto* vhost = call.broker().catalogue().find_vhost(name);
-    return vhost != nullptr && !vhost->delays.empty();
+    if (vhost == nullptr) return false;
+    return call.args.contains("name") ? vhost->delays.contains(call.text("name"))
+                                      : !vhost->delays.empty();
   });
   const auto others = call.node.cluster().other_names();
   if (!any || others.empty()) return show_exchanges(call, {});
@@ -149,20 +157,22 @@ void list_exchange_counts(AdminCall& call) {
                                           walk = metadata::Walk<std::string>()](
                                              const AdminCall& call) mutable {
     auto* vhost = at < vhosts.size() ? call.broker().vhost(vhosts[at]) : nullptr;
-    if (vhost != nullptr &&
-        walk.some(vhost->exchanges, 1, [&](const std::string& name, const auto& counts) {
-          if (counts->publish_in == 0 || (call.args.contains("name") && name != call.text("name")))
-            return;
-          json::object stats;
-          rates.put(stats, ExchangeColumns::stats,
-                    std::array{static_cast<std::int64_t>(counts->publish_in),
-                               static_cast<std::int64_t>(counts->publish_out)},
-                    rates.wanted() ? rates.sampler()->exchange(vhosts[at], name) : nullptr,
-                    RangeOf::msg_rates);
-          call.sink->row(
-              {{"vhost", vhosts[at]}, {"name", name}, {"message_stats", std::move(stats)}});
-        }))
+    const auto show = [&](const std::string& name, const auto& counts) {
+      if (counts->publish_in == 0) return;
+      json::object stats;
+      rates.put(stats, ExchangeColumns::stats,
+                std::array{static_cast<std::int64_t>(counts->publish_in),
+                           static_cast<std::int64_t>(counts->publish_out)},
+                rates.wanted() ? rates.sampler()->exchange(vhosts[at], name) : nullptr,
+                RangeOf::msg_rates);
+      call.sink->row({{"vhost", vhosts[at]}, {"name", name}, {"message_stats", std::move(stats)}});
+    };
+    if (vhost != nullptr && call.args.contains("name")) {
+      const auto named = vhost->exchanges.find(call.text("name"));
+      if (named != vhost->exchanges.end()) show(named->first, named->second);
+    } else if (vhost != nullptr && walk.some(vhost->exchanges, 1, show)) {
       return true;
+    }
     walk = {};
     return ++at < vhosts.size();
   });

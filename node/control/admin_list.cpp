@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
+#include <map>
 
 #include "base/error_cause.h"
 #include "base/plumbing/json_reader.h"
@@ -56,15 +58,16 @@ void list_bindings(AdminCall& call) {
   });
 }
 
+using Clients = std::map<std::uint64_t, broker::Client*>;
 using ChoosesClient = std::function<bool(const AdminCall&, const broker::Client&)>;
 
 /// Closes up to `limit` chosen clients in slices, and then passes their number to `then`. Their
 /// deliveries stop at once, so that a returned message does not go from one of them to the next.
-void close_sessions(const AdminCall& asked, const ChoosesClient& chosen, std::size_t limit,
-                    std::function<void(AdminCall&, std::size_t)> then) {
+void close_sessions(const AdminCall& asked, const Clients& candidates, const ChoosesClient& chosen,
+                    std::size_t limit, std::function<void(AdminCall&, std::size_t)> then) {
   broker::ClientTable& clients = asked.broker().clients();
   std::vector<std::uint64_t> doomed;
-  for (const auto& [id, client] : clients.all())
+  for (const auto& [id, client] : candidates)
     if (doomed.size() < limit && chosen(asked, *client)) doomed.push_back(id);
   const std::string reason = asked.text("reason");
   for (const std::uint64_t id : doomed)
@@ -102,12 +105,24 @@ void close_on_others(AdminCall& call, const char* method, std::size_t closed) {
       });
 }
 
+/// The clients that a pid or a name can mean. A pid ends with ".NUMBER.0>".
+Clients clients_behind(const broker::ClientTable& clients, std::string_view pid) {
+  Clients found = clients.named(pid);
+  const std::string_view head = pid.substr(0, pid.rfind('.'));
+  const std::string_view digits = head.substr(head.rfind('.') + 1);
+  std::uint64_t number = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  if (broker::Client* client = clients.find(number / 8)) found.emplace(client->id(), client);
+  return found;
+}
+
 void close_connection(AdminCall& asked) {
   const auto chosen = [pid = asked.text("pid")](const AdminCall& call,
                                                 const broker::Client& client) {
     return connection_pid(call.node, client) == pid || client.name() == pid;
   };
-  close_sessions(asked, chosen, 1, [](AdminCall& call, std::size_t closed) {
+  const Clients candidates = clients_behind(asked.broker().clients(), asked.text("pid"));
+  close_sessions(asked, candidates, chosen, 1, [](AdminCall& call, std::size_t closed) {
     if (closed > 0) return call.sink->done(json::object{{"closed", closed}});
     close_on_others(call, "close_connection", 0);
   });
@@ -118,7 +133,8 @@ void close_all_connections(AdminCall& asked) {
     return call.flag("global") || client.vhost_name() == call.vhost();
   };
   const auto limit = asked.number("limit", 0);
-  close_sessions(asked, chosen, limit <= 0 ? SIZE_MAX : static_cast<std::size_t>(limit),
+  close_sessions(asked, asked.broker().sessions(), chosen,
+                 limit <= 0 ? SIZE_MAX : static_cast<std::size_t>(limit),
                  [limit](AdminCall& call, std::size_t closed) {
                    // A limit applies only to the node that was asked, because several nodes in
                    // parallel could not keep to it.
@@ -131,9 +147,10 @@ void close_all_user_connections(AdminCall& asked) {
   const auto chosen = [](const AdminCall& call, const broker::Client& client) {
     return client.user() == call.text("username");
   };
-  close_sessions(asked, chosen, SIZE_MAX, [](AdminCall& call, std::size_t closed) {
-    close_on_others(call, "close_all_user_connections", closed);
-  });
+  close_sessions(asked, asked.broker().sessions(), chosen, SIZE_MAX,
+                 [](AdminCall& call, std::size_t closed) {
+                   close_on_others(call, "close_all_user_connections", closed);
+                 });
 }
 
 void purge_queue(AdminCall& call) {

@@ -50,13 +50,18 @@ void list_stream_clients(AdminCall& call, const char* array, TakeStreamRow take 
       take(call, row);
     }
   };
-  call.in_slices(
-      "list_connections", [show, finish = std::move(finish), walks = true,
-                           walk = metadata::Walk<std::uint64_t>()](const AdminCall& call) mutable {
-        walks = walks && walk.some(call.broker().sessions(), 1,
-                                   [&](auto, const auto* client) { show(call, *client); });
-        return walks || (finish && finish(call));
-      });
+  call.in_slices("list_connections",
+                 [show, finish = std::move(finish), walks = true,
+                  walk = metadata::Walk<std::uint64_t>()](const AdminCall& call) mutable {
+                   const auto visit = [&](auto, const auto* client) { show(call, *client); };
+                   if (walks && call.args.contains("connection")) {
+                     const auto named = call.broker().clients().named(call.text("connection"));
+                     walks = walk.some(named, 1, visit);
+                   } else if (walks) {
+                     walks = walk.some(call.broker().sessions(), 1, visit);
+                   }
+                   return walks || (finish && finish(call));
+                 });
 }
 
 /// The name of a subscription's group; empty if it is no single active consumer.

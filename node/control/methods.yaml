@@ -54,11 +54,12 @@ listings:
   : result: the rows of `list_connections` for that protocol, with `conn_name`, `connection_state` and the protocol's
       own columns
   list_channels:
-    arguments: '`select`, as for `list_connections`'
+    arguments: '`select`, as for `list_connections`; queues_of: the row of the channel of that name also has `queue_uids`, the
+      queues of its consumers'
     result: pid connection name number user vhost transactional confirm consumer_count messages_unacknowledged messages_uncommitted
       acks_uncommitted messages_unconfirmed prefetch_count global_prefetch_count state node
   list_consumers:
-    arguments: '`name` (only of this queue); `select`, as for `list_connections`'
+    arguments: '`name` (only of this queue) or `queue_uids`[] (only of these); `select`, as for `list_connections`'
     result: queue_name channel_pid consumer_tag ack_required prefetch_count active activity_status arguments + vhost,
       channel_name, user, exclusive, node (of the client)
   list_nodes:
@@ -404,7 +405,7 @@ actions:
   list_stream_connections:
     result: the rows of `list_connections` for the stream protocol, of all members
   list_stream_publishers, list_stream_consumers:
-    arguments: '[`all_vhosts`]'
+    arguments: '[`all_vhosts`] [`connection` (only of the connection of that name)]'
     result: a row for each publisher or subscription of the stream protocol, of all members
   list_stream_consumer_groups:
     result: 'rows: `stream` `reference` `partition_index` `consumers`'

@@ -19,6 +19,19 @@ namespace warren::server {
 
 namespace json = boost::json;
 
+std::optional<std::set<metadata::QueueUid>> chosen_queues(const AdminCall& call) {
+  std::set<metadata::QueueUid> uids;
+  if (call.args.contains("name")) {
+    if (const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name")))
+      uids.insert(def->uid);
+    return uids;
+  }
+  if (!call.args.contains("queue_uids")) return std::nullopt;
+  for (const json::value& uid : array_in(call.args, "queue_uids"))
+    if (const auto number = json::try_value_to<metadata::QueueUid>(uid)) uids.insert(*number);
+  return uids;
+}
+
 namespace {
 
 constexpr std::size_t kMergeStep = 64;  // objects that one step looks at
@@ -31,12 +44,14 @@ std::string serving_member_name(const AdminCall& call, const metadata::QueueDef*
   return member == nullptr ? "" : member->name;
 }
 
-/// When the call names one queue, only the member that serves it has rows.
-MemberQuestion narrowed_to_named_queue(const AdminCall& call, MemberQuestion question) {
-  if (!call.args.contains("name")) return question;
-  const std::string home = serving_member_name(
-      call, call.broker().catalogue().find_queue(call.vhost(), call.text("name")));
-  std::erase_if(question.members, [&](const auto& name) { return name != home; });
+/// When the call chooses some queues, only the members that serve them have rows.
+MemberQuestion narrowed_to_chosen_queues(const AdminCall& call, MemberQuestion question) {
+  const auto uids = chosen_queues(call);
+  if (!uids) return question;
+  std::set<std::string> homes;
+  for (const metadata::QueueUid uid : *uids)
+    homes.insert(serving_member_name(call, call.broker().catalogue().find_queue(uid)));
+  std::erase_if(question.members, [&](const auto& name) { return !homes.contains(name); });
   return question;
 }
 
@@ -74,7 +89,7 @@ class QueueMerger final : public RowMerger {
     auto* columns = to_all.args.if_contains("columns");
     if (until_ != 0 && columns != nullptr && columns->is_array() && !columns->get_array().empty())
       for (const char* needed : {"vhost", "name"}) columns->get_array().emplace_back(needed);
-    return {narrowed_to_named_queue(call_, std::move(to_all))};
+    return {narrowed_to_chosen_queues(call_, std::move(to_all))};
   }
 
   bool add(const json::object& row) override {
@@ -83,10 +98,13 @@ class QueueMerger final : public RowMerger {
 
   bool stand_in(const metadata::MemberDef& member, const Error&) override {
     if (call_.flag("online")) return false;
-    const bool only_one = call_.args.contains("name");
-    return of_silent_.some(member, [&](const metadata::QueueDef& def) {
-      if (!only_one || def.name == call_.text("name")) add(down_row(call_.node, def, member.name));
-    });
+    const auto show = [&](const metadata::QueueDef& def) {
+      add(down_row(call_.node, def, member.name));
+    };
+    if (!call_.args.contains("name")) return of_silent_.some(member, show);
+    const auto* def = call_.broker().catalogue().find_queue(call_.vhost(), call_.text("name"));
+    if (def != nullptr && serving_member(call_.broker().queues(), *def) == member.id) show(*def);
+    return false;
   }
 
   bool finish() override { return show_unlisted() || forget_some(); }
@@ -183,12 +201,11 @@ class ConsumerMerger final : public RowMerger {
   using RowMerger::RowMerger;
 
   std::vector<MemberQuestion> questions(MemberQuestion to_all) override {
-    const metadata::QueueDef* def =
-        call_.broker().catalogue().find_queue(call_.vhost(), call_.text("name"));
     // Each node lists its own consumers of a queue without a leader.
-    if (def != nullptr && call_.broker().queues().leaderless().contains(def->uid))
-      return {std::move(to_all)};
-    return {narrowed_to_named_queue(call_, std::move(to_all))};
+    if (const auto uids = chosen_queues(call_))
+      for (const metadata::QueueUid uid : *uids)
+        if (call_.broker().queues().leaderless().contains(uid)) return {std::move(to_all)};
+    return {narrowed_to_chosen_queues(call_, std::move(to_all))};
   }
 };
 

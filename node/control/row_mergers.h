@@ -2,6 +2,8 @@
 // How the members' rows of each cluster-wide list are merged: the values of `AdminMethod::merge`.
 
 #include <memory>
+#include <optional>
+#include <set>
 
 #include "node/control/admin.h"
 
@@ -21,5 +23,8 @@ std::unique_ptr<RowMerger> merge_node_rows(const AdminCall& call);
 std::unique_ptr<RowMerger> merge_shovel_rows(const AdminCall& call);
 /// Adds up the counters of each exchange.
 std::unique_ptr<RowMerger> merge_exchange_counts(const AdminCall& call);
+
+/// The queues that the argument `name` or `queue_uids` chooses; nothing if the call has neither.
+std::optional<std::set<metadata::QueueUid>> chosen_queues(const AdminCall& call);
 
 }  // namespace warren::server

@@ -2,15 +2,19 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "cluster/metadata/walk.h"
+#include "node/clients/subscriptions.h"
 #include "node/control/clients/client_rows.h"
 #include "node/control/clients/client_sort_keys.h"
+#include "node/control/row_mergers.h"
 #include "node/stats/page_selection.h"
 
 namespace warren::server {
@@ -49,11 +53,17 @@ class ClientList {
   bool covers(const broker::Client& client) const {
     return page_.covers(client.vhost_name(), client.user(), client.name());
   }
+  /// The clients to visit. The result is valid during one step.
+  const std::map<std::uint64_t, broker::Client*>& clients() {
+    if (!page_.connection()) return call_.broker().sessions();
+    return named_ = call_.broker().clients().named(*page_.connection());
+  }
 
   const AdminCall call_;
   PageSelection page_;
 
  private:
+  std::map<std::uint64_t, broker::Client*> named_;
   bool is_walking_{true};
 };
 
@@ -65,13 +75,12 @@ class ConnectionList final : public ClientList {
   bool has_sort_key() const override { return key_ != nullptr; }
 
   bool visit_some() override {
-    return walk_.some(call_.broker().sessions(), objects_per_step(),
-                      [this](auto, const broker::Client* client) {
-                        if (!covers(*client)) return;
-                        if (is_paged()) return offer(*client);
-                        if (client->info().state != broker::ClientState::connected)
-                          call_.sink->row(connection_row(call_, *client));
-                      });
+    return walk_.some(clients(), objects_per_step(), [this](auto, const broker::Client* client) {
+      if (!covers(*client)) return;
+      if (is_paged()) return offer(*client);
+      if (client->info().state != broker::ClientState::connected)
+        call_.sink->row(connection_row(call_, *client));
+    });
   }
 
   void offer(const broker::Client& client) {
@@ -96,12 +105,12 @@ class ChannelList final : public ClientList {
   bool has_sort_key() const override { return key_ != nullptr; }
 
   bool visit_some() override {
-    const auto& clients = call_.broker().sessions();
-    auto next = clients.upper_bound(client_);
+    const auto& listed = clients();
+    auto next = listed.upper_bound(client_);
     const broker::Client* client = call_.broker().clients().find(client_);
     for (std::size_t left = objects_per_step(); left > 0; --left) {
       if (channels_.empty()) {
-        if (next == clients.end()) return false;
+        if (next == listed.end()) return false;
         client = (next++)->second;
         take_channels(*client);
         if (channels_.empty()) continue;
@@ -115,13 +124,21 @@ class ChannelList final : public ClientList {
   void take_channels(const broker::Client& client) {
     client_ = client.id();
     if (covers(client))
-      client.each_channel([this](const auto& channel) { channels_.push_back(channel); });
+      client.each_channel([&](const broker::ChannelInfo& channel) {
+        channels_.emplace_back(channel).subscriptions = nullptr;
+        if (!queues_of_.empty() && channel.subscriptions != nullptr &&
+            client.channel_name(channel.number) == queues_of_)
+          consumed_queues_ = channel.subscriptions->consumed_queues();
+      });
     std::ranges::reverse(channels_);
   }
 
   void visit(const broker::Client& client, const broker::ChannelInfo& channel) {
     if (!is_paged()) {
-      call_.sink->row(channel_row(call_, client, channel));
+      boost::json::object row = channel_row(call_, client, channel);
+      if (consumed_queues_ && client.channel_name(channel.number) == queues_of_)
+        row["queue_uids"] = boost::json::value_from(*consumed_queues_);
+      call_.sink->row(row);
       return;
     }
     SortKey key = key_(client, channel);
@@ -135,6 +152,8 @@ class ChannelList final : public ClientList {
   }
 
   const ChannelSortKey key_ = channel_sort_key(call_, page_.sort_column());
+  const std::string queues_of_ = call_.text("queues_of");
+  std::optional<std::vector<metadata::QueueUid>> consumed_queues_;  ///< by that channel
   std::uint64_t client_{0};
   std::vector<broker::ChannelInfo> channels_;  ///< of that client, still to visit, in reverse
 };
@@ -165,6 +184,11 @@ class ConsumerList final : public ClientList {
   /// lists its own consumers of them.
   void take_next_queue() {
     const broker::Queues& queues = call_.broker().queues();
+    if (chosen_) {
+      has_more_ = !chosen_->empty();
+      if (has_more_) take_chosen(chosen_->extract(chosen_->begin()).value());
+      return;
+    }
     if (has_more_served_) {
       has_more_served_ = walk_.some(queues.served(), 1, [this](auto, const auto& queue) {
         take(queue, &broker::ServedQueue::consumers_after);
@@ -175,14 +199,26 @@ class ConsumerList final : public ClientList {
     has_more_ = next != queues.leaderless().end();
     if (!has_more_) return;
     last_leaderless_ = *next;
-    if (const auto proxy = std::dynamic_pointer_cast<broker::QueueProxy>(queues.endpoint(*next)))
+    take_leaderless(*next);
+  }
+
+  void take_chosen(metadata::QueueUid uid) {
+    const broker::Queues& queues = call_.broker().queues();
+    if (const auto queue = queues.served(uid))
+      take(queue, &broker::ServedQueue::consumers_after);
+    else if (queues.leaderless().contains(uid))
+      take_leaderless(uid);
+  }
+
+  void take_leaderless(metadata::QueueUid uid) {
+    const auto endpoint = call_.broker().queues().endpoint(uid);
+    if (const auto proxy = std::dynamic_pointer_cast<broker::QueueProxy>(endpoint))
       take(proxy, &broker::QueueProxy::waiting_consumers_after);
   }
 
   template <class Queue, class Method>
   void take(const std::shared_ptr<Queue>& queue, Method consumers_after) {
     if (!is_of_all_vhosts_ && queue->def().vhost != vhost_) return;
-    if (is_of_one_queue_ && queue->def().name != queue_name_) return;
     queue_ = queue;
     next_consumers_ = [from = queue.get(), consumers_after,
                        cursor = std::uint64_t{0}](std::size_t most) mutable {
@@ -209,8 +245,8 @@ class ConsumerList final : public ClientList {
 
   const ConsumerSortKey key_ = consumer_sort_key(page_.sort_column());
   const bool is_of_all_vhosts_ = call_.flag("all_vhosts");
-  const bool is_of_one_queue_ = call_.args.contains("name");
-  const std::string vhost_ = call_.vhost(), queue_name_ = call_.text("name");
+  const std::string vhost_ = call_.vhost();
+  std::optional<std::set<metadata::QueueUid>> chosen_ = chosen_queues(call_);  ///< still to visit
   metadata::Walk<metadata::QueueUid> walk_;
   metadata::QueueUid last_leaderless_{0};
   bool has_more_served_{true}, has_more_{true};

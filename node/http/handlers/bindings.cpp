@@ -1,6 +1,7 @@
 // Bindings: listed, made and removed by the key that names them in a path.
 
 #include "base/plumbing/hashes.h"
+#include "base/uri.h"
 #include "cluster/metadata/walk.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/http/handlers/api_caller.h"
@@ -12,7 +13,10 @@
 namespace warren::http {
 
 namespace json = boost::json;
+using metadata::BindingWalk;
 namespace {
+
+constexpr std::size_t kBindingsPerStep = 16;
 
 /// Names a binding among those between the same two: the routing key, and a hash of the arguments
 /// when there are any. The hash (FNV-1a) only has to tell apart and stay the same.
@@ -37,9 +41,17 @@ metadata::BindingDef implicit(const std::string& vhost, const std::string& queue
 
 bool path_to_queue(const CallRef& call) { return call->request.path.size() > 5 && call->request.path[5] == "q"; }
 
-bool between(const CallRef& call, const metadata::BindingDef& b) {
-  return b.source == exchange_name(call->at("source")) && b.destination == call->at("destination") &&
-         b.to_queue == path_to_queue(call);
+BindingWalk walk_between(const CallRef& call, std::optional<std::string> routing_key = std::nullopt) {
+  return BindingWalk::between(call->at("vhost"), exchange_name(call->at("source")),
+                              {call->at("destination"), path_to_queue(call)}, std::move(routing_key));
+}
+
+/// The binding of the default exchange, if the two ends of the path have one.
+std::optional<metadata::BindingDef> implicit_between(const CallRef& call) {
+  if (!exchange_name(call->at("source")).empty() || !path_to_queue(call) ||
+      call->broker().catalogue().find_queue(call->at("vhost"), call->at("destination")) == nullptr)
+    return std::nullopt;
+  return implicit(call->at("vhost"), call->at("destination"));
 }
 
 /// Both ends of the path exist; answers 404 when not.
@@ -54,34 +66,16 @@ bool ends_exist(const CallRef& call) {
   return there;
 }
 
-/// All bindings of some vhosts in small steps, those of the default exchange first.
-class BindingWalk {
- public:
-  explicit BindingWalk(std::vector<std::string> vhosts) : queues_(vhosts), bindings_(std::move(vhosts)) {}
+/// Adds the next bindings of the default exchanges. Returns false after the last.
+bool add_implicit(const CallRef& call, metadata::VhostWalk<>& queues, Listing& out) {
+  return queues.some(call->broker().catalogue(), &metadata::Vhost::queues, kBindingsPerStep,
+                     [&](const auto& name, const auto& def) { out.add(binding_json(implicit(def.vhost, name))); });
+}
 
-  /// False: that was the end.
-  template <class F>
-  bool some(const metadata::Catalogue& catalogue, F&& take) {
-    constexpr std::size_t kStep = 16;
-    if (implicit_) {
-      implicit_ = queues_.some(catalogue, &metadata::Vhost::queues, kStep,
-                               [&](const auto& name, const auto& def) { take(implicit(def.vhost, name)); });
-      return true;
-    }
-    return bindings_.some(catalogue, &metadata::Vhost::bindings, kStep, [&](const auto&, const auto& def) { take(def); });
-  }
-
- private:
-  bool implicit_{true};
-  metadata::VhostWalk<> queues_;
-  metadata::VhostWalk<metadata::BindingKey> bindings_;
-};
-
-void list_where(const CallRef& call, std::function<bool(const metadata::BindingDef&)> wanted) {
-  call->list([call, wanted = std::move(wanted), walk = BindingWalk(call->vhosts())](Listing& out) mutable {
-    return walk.some(call->broker().catalogue(), [&](const metadata::BindingDef& b) {
-      if (wanted(b)) out.add(binding_json(b));
-    });
+void list_walk(const CallRef& call, BindingWalk walk, std::optional<metadata::BindingDef> first = std::nullopt) {
+  call->list([call, walk = std::move(walk), first = std::move(first)](Listing& out) mutable {
+    if (const auto binding = std::exchange(first, std::nullopt)) out.add(binding_json(*binding));
+    return walk.some(call->broker().catalogue(), kBindingsPerStep, [&](const auto& b) { out.add(binding_json(b)); });
   });
 }
 
@@ -95,14 +89,18 @@ std::string in_location(const std::string& text) {
 /// `then` gets the binding of the path; none is a 404. Many programs know only the routing key, so that is taken,
 /// too, when no binding has it as its properties key.
 void find_binding(const CallRef& call, std::function<void(const metadata::BindingDef&)> then) {
-  call->work("http binding", [call, then = std::move(then), by_routing_key = std::optional<metadata::BindingDef>(),
-                              walk = BindingWalk({call->at("vhost")})]() mutable {
+  const std::string props = call->at("props");
+  const std::string named_key = percent_decode(props.substr(0, props.find('~')), Plus::space).value_or(props);
+  call->work("http binding", [call, props, then = std::move(then), by_routing_key = std::optional<metadata::BindingDef>(),
+                              of_named_key = walk_between(call, named_key), of_props = walk_between(call, props)]() mutable {
     std::optional<metadata::BindingDef> found;
-    const bool more = walk.some(call->broker().catalogue(), [&](const metadata::BindingDef& b) {
-      if (!between(call, b)) return;
-      if (properties_key(b.routing_key, b.arguments) == call->at("props")) found = b;
-      if (b.arguments.empty() && b.routing_key == call->at("props")) by_routing_key = b;
-    });
+    const auto examine = [&](const metadata::BindingDef& b) {
+      if (properties_key(b.routing_key, b.arguments) == props) found = b;
+      if (b.arguments.empty() && b.routing_key == props) by_routing_key = b;
+    };
+    if (const auto binding = implicit_between(call)) examine(*binding);
+    const auto& catalogue = call->broker().catalogue();
+    const bool more = of_named_key.some(catalogue, kBindingsPerStep, examine) || of_props.some(catalogue, kBindingsPerStep, examine);
     if (!found && !more) found = std::move(by_routing_key);
     if (found) then(*found);
     if (!found && !more) call->not_found();
@@ -115,24 +113,32 @@ void find_binding(const CallRef& call, std::function<void(const metadata::Bindin
 std::string exchange_name(const std::string& in_path) { return in_path == "amq.default" ? "" : in_path; }
 
 void list_bindings(const CallRef& call) {
-  list_where(call, [](const auto&) { return true; });
+  call->list([call, has_implicit = true, queues = metadata::VhostWalk<>(call->vhosts()),
+              bindings = metadata::VhostWalk<metadata::BindingKey>(call->vhosts())](Listing& out) mutable {
+    has_implicit = has_implicit && add_implicit(call, queues, out);
+    return has_implicit || bindings.some(call->broker().catalogue(), &metadata::Vhost::bindings, kBindingsPerStep,
+                                         [&](const auto&, const auto& b) { out.add(binding_json(b)); });
+  });
 }
 
 void queue_bindings(const CallRef& call) {
-  if (!call->broker().endpoint(call->at("vhost"), call->at("name"))) return call->not_found();
-  list_where(call, [call](const auto& b) { return b.to_queue && b.destination == call->at("name"); });
+  const std::string vhost = call->at("vhost"), name = call->at("name");
+  if (!call->broker().endpoint(vhost, name)) return call->not_found();
+  list_walk(call, BindingWalk::to(vhost, {name, true}), implicit(vhost, name));
 }
 
 void exchange_source_bindings(const CallRef& call) {
-  list_where(call, [call](const auto& b) { return b.source == exchange_name(call->at("name")); });
+  const std::string source = exchange_name(call->at("name"));
+  if (!source.empty()) return list_walk(call, BindingWalk::from(call->at("vhost"), source));
+  call->list([call, queues = metadata::VhostWalk<>(call->vhosts())](Listing& out) mutable { return add_implicit(call, queues, out); });
 }
 
 void exchange_destination_bindings(const CallRef& call) {
-  list_where(call, [call](const auto& b) { return !b.to_queue && b.destination == call->at("name"); });
+  list_walk(call, BindingWalk::to(call->at("vhost"), {call->at("name"), false}));
 }
 
 void list_bindings_between(const CallRef& call) {
-  if (ends_exist(call)) list_where(call, [call](const auto& b) { return between(call, b); });
+  if (ends_exist(call)) list_walk(call, walk_between(call), implicit_between(call));
 }
 
 void post_binding(const CallRef& call) {

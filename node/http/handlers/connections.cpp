@@ -72,6 +72,25 @@ std::function<void()> when_both(std::function<void()> then) {
   };
 }
 
+/// The consumers are searched for in all queues if the row does not name theirs.
+void answer_with_channel(const CallRef& call, json::object row) {
+  json::object arguments =
+      of_one_connection(connection_of(call->at("name")), {{"all_vhosts", true}});
+  if (const auto* uids = row.if_contains("queue_uids")) arguments["queue_uids"] = *uids;
+  row.erase("queue_uids");
+  auto consumers = std::make_shared<json::array>();
+  call->each(
+      {"list_consumers", std::move(arguments)},
+      [call, consumers, node = text_in(row, "node")](const json::object& consumer) {
+        if (text_view_in(consumer, "channel_name") == call->at("name") &&
+            text_view_in(consumer, "node") == node)
+          consumers->push_back(consumer);
+      },
+      [call, consumers, channel = channel_json(row)] {
+        answer_with_consumers(call, channel, std::move(*consumers));
+      });
+}
+
 std::string close_reason(const CallRef& call) {
   return call->request.reason.empty() ? "Closed via management plugin" : call->request.reason;
 }
@@ -140,31 +159,15 @@ void list_channels(const CallRef& call) {
 }
 
 void get_channel(const CallRef& call) {
-  const std::string connection(connection_of(call->at("name")));
-  auto channel = std::make_shared<std::optional<json::object>>();
-  auto consumers = std::make_shared<json::array>();
-  const auto both = when_both([call, channel, consumers] {
-    if (!*channel) return call->not_found();
-    json::array own;
-    for (auto& consumer : *consumers)
-      if (text_view_in(consumer.get_object(), "node") == text_view_in(**channel, "node"))
-        own.push_back(std::move(consumer));
-    answer_with_consumers(call, std::move(**channel), std::move(own));
-  });
+  auto found = std::make_shared<std::optional<json::object>>();
   call->each(
-      {"list_channels", of_one_connection(connection, call->with_rates({}))},
-      [call, channel](const json::object& row) {
-        if (!*channel && text_view_in(row, "name") == call->at("name") &&
-            connection_shown(call, row))
-          *channel = channel_json(row);
+      {"list_channels", of_one_connection(connection_of(call->at("name")),
+                                          call->with_rates({{"queues_of", call->at("name")}}))},
+      [call, found](const json::object& row) {
+        if (!*found && text_view_in(row, "name") == call->at("name") && connection_shown(call, row))
+          *found = row;
       },
-      both);
-  call->each(
-      {"list_consumers", of_one_connection(connection, {{"all_vhosts", true}})},
-      [call, consumers](const json::object& row) {
-        if (text_view_in(row, "channel_name") == call->at("name")) consumers->push_back(row);
-      },
-      both);
+      [call, found] { *found ? answer_with_channel(call, **found) : call->not_found(); });
 }
 
 void list_consumers(const CallRef& call) {

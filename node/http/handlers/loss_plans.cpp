@@ -10,6 +10,7 @@
 
 #include "base/json_text.h"
 #include "base/plumbing/json_reader.h"
+#include "cluster/metadata/walk.h"
 #include "node/clients/rights.h"
 #include "node/http/handlers/cluster_sums.h"
 #include "node/http/handlers/handlers.h"
@@ -83,6 +84,20 @@ void describe_chosen_messages(const CallRef& call, const std::shared_ptr<const j
   });
 }
 
+void finish_exchange_plan(const CallRef& call, std::uint64_t bindings, const PlanDone& done) {
+  call->gather({"list_exchanges", object_of_path(call)}, [=](const json::array& rows) {
+    if (rows.empty()) return call->not_found();
+    Plan plan;
+    add_planned_count(plan, "bindings", bindings);
+    if (const auto* delay =
+            call->broker().catalogue().find_delay(call->at("vhost"), call->at("name"))) {
+      plan.basis.emplace_back(delay->uid);
+      add_planned_count(plan, "messages", exact_count_in(rows, "messages_delayed"));
+    }
+    done(plan);
+  });
+}
+
 }  // namespace
 
 void add_queue_losses(const CallRef& call, std::vector<std::string> queues, Plan plan,
@@ -144,24 +159,18 @@ void plan_copy_deletion(const CallRef& call, const PlanDone& done) {
 void plan_exchange_deletion(const CallRef& call, const PlanDone& done) {
   const std::string name = call->at("name");
   if (!permitted(call, access::Permission::configure, access::ResourceKind::exchange, name)) return;
-  const auto bindings = std::make_shared<std::uint64_t>(0);
-  const auto count = [bindings, name](const json::object& row) {
-    if (text_view_in(row, "source_name") == name ||
-        (text_view_in(row, "destination_kind") == "exchange" &&
-         text_view_in(row, "destination_name") == name))
-      ++*bindings;
-  };
-  call->each({"list_bindings", call->scope()}, count, [=] {
-    call->gather({"list_exchanges", object_of_path(call)}, [=](const json::array& rows) {
-      if (rows.empty()) return call->not_found();
-      Plan plan;
-      add_planned_count(plan, "bindings", *bindings);
-      if (const auto* delay = call->broker().catalogue().find_delay(call->at("vhost"), name)) {
-        plan.basis.emplace_back(delay->uid);
-        add_planned_count(plan, "messages", exact_count_in(rows, "messages_delayed"));
-      }
-      done(plan);
-    });
+  using metadata::BindingWalk;
+  call->work("http plan", [call, done, name, bindings = std::uint64_t{0},
+                           outgoing = BindingWalk::from(call->at("vhost"), name),
+                           incoming = BindingWalk::to(call->at("vhost"), {name, false})]() mutable {
+    constexpr std::size_t kCountedPerStep = 32;
+    const metadata::Catalogue& catalogue = call->broker().catalogue();
+    if (outgoing.some(catalogue, kCountedPerStep, [&](const auto&) { ++bindings; }) ||
+        incoming.some(catalogue, kCountedPerStep,
+                      [&](const auto& binding) { bindings += binding.source != name ? 1 : 0; }))
+      return true;
+    finish_exchange_plan(call, bindings, done);
+    return false;
   });
 }
 

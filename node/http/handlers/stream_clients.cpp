@@ -18,6 +18,12 @@ namespace json = boost::json;
 
 namespace {
 
+json::object stream_client_scope(const CallRef& call) {
+  json::object arguments = call->scope();
+  if (call->parameters.contains("name")) arguments["connection"] = call->at("name");
+  return arguments;
+}
+
 /// Turns a row of the tools into one of the API. `columns` are passed on, without a leading
 /// "messages_".
 Call::Shape stream_client_shape(const CallRef& call, std::vector<std::string_view> columns) {
@@ -109,13 +115,13 @@ void list_stream_connections(const CallRef& call) {
 }
 
 void list_stream_publishers(const CallRef& call) {
-  call->list({"list_stream_publishers", call->scope()},
+  call->list({"list_stream_publishers", stream_client_scope(call)},
              stream_client_shape(call, {"publisher_id", "reference", "messages_published",
                                         "messages_confirmed", "messages_errored"}));
 }
 
 void list_stream_consumers(const CallRef& call) {
-  call->list({"list_stream_consumers", call->scope()},
+  call->list({"list_stream_consumers", stream_client_scope(call)},
              stream_client_shape(call, {"subscription_id", "credits", "messages_consumed", "offset",
                                         "offset_lag", "active", "activity_status", "properties"}));
 }

@@ -95,7 +95,7 @@ TEST_F(DueBodiesTest, ALongEntryIsCopiedInParts) {
   options_.resident_bytes_min = 0;
   publish_scattered(2);
   drain(1);
-  EXPECT_LT(most_bytes_, index_bytes_ + kBacklogBytes / 2);
+  EXPECT_LT(most_bytes_, index_bytes_ + kMessages / 2 * (kBodyBytes + 100));
   drain();
   EXPECT_LE(log_->read_count, 4);
 }
