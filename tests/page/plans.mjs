@@ -87,6 +87,34 @@ async function previews(me, { ask, declare, length }) {
     assert.deepEqual(await ask("GET", "/policies/south"), []);
   });
 
+  await test("a file names the queue that differs, alters it, and prunes after a dialog", async () => {
+    await ask("PUT", "/vhosts/coded");
+    await declare("coded", "orders", 1, { "x-max-length": 10 });
+    await declare("coded", "legacy", 1);
+    await open("definitions?vhost=coded", "Definitions of coded");
+    const choose = (content) =>
+      page.getByLabel("File").setInputFiles({
+        name: "d.json",
+        mimeType: "application/json",
+        buffer: Buffer.from(JSON.stringify(content)),
+      });
+    await choose({ name: "app" });
+    await page.getByText("The file defines nothing.").waitFor();
+    await choose({ queues: [{ name: "orders", arguments: { "x-max-length": 99 } }] });
+    await page.getByText("x-max-length is 10 instead of 99").waitFor();
+    await page.getByLabel("Mode").selectOption("prune");
+    await page.getByText("x-max-length: 10 → 99").waitFor();
+    await button("Apply 2 changes").click();
+    await dialog.getByText("The queue's messages are dropped.").waitFor();
+    await dialog.getByRole("button", { name: "Apply d.json" }).click();
+    await page.getByText("Applied.").waitFor();
+    assert.deepEqual(
+      (await ask("GET", "/queues/coded")).map((queue) => [queue.name, queue.arguments["x-max-length"]]),
+      [["orders", 99]],
+    );
+    await ask("DELETE", "/vhosts/coded");
+  });
+
   await test("an alteration gets a new preview when a policy changes, also in its dialog", async () => {
     await declare("north", "bounded", 10, { "x-overflow": "reject-publish" });
     await open("queues/north/bounded", "Queue bounded");
