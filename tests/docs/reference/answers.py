@@ -22,6 +22,7 @@ BODIES = {
     "Alteration": {"set": {"x-max-length": 1}, "dry_run": True},
     "BalancingRate": {"rate": "default"},
     "BindingSettings": {"routing_key": "x"},
+    "Definitions": {"vhosts": [{"name": "x"}]},
     "DelayedChoice": {"all": True},
     "ExchangeSettings": {"arguments": {"x-delayed-exchange": True}},
     "Limit": {"value": 100},
