@@ -34,6 +34,24 @@ def test_a_move_goes_on_and_doubles_nothing_at_the_death_of_the_leader_of_its(be
           last=lambda: counts(bed, "n1"))
 
 
+@case(weight=15, **OURS)
+def test_a_move_goes_on_through_another_member_at_the_death_of_the_node_that_it_asks(bed):
+    queue_at(bed, "n3", "parked")
+    queue_at(bed, "n2", "live")
+    load(bed, "n3", "parked", 10_000, size=20)
+    bed.await_copies("n1")
+    channel = bed.channel("n2")
+    with ThreadPoolExecutor(1) as pool:
+        move = pool.submit(bed.ctl, "n2", "-n", bed["n1"].node, "move_messages", "parked", "live", "--all",
+                           timeout=120)
+        while depth(channel, "live") == 0 and not move.done():
+            time.sleep(0.005)
+        bed["n1"].kill()
+        move.result()
+    until(lambda: counts(bed, "n2") == {"parked": 0, "live": 10_000}, "each message is in the target once",
+          last=lambda: counts(bed, "n2"))
+
+
 @case(1, weight=4, **OURS, table={"messages": {"x-max-length": 5}, "bytes": {"x-max-length-bytes": 5}})
 def test_a_move_over_http_fills_its_target_and_pushes_nothing_out(bed, limit):
     channel = queue_at(bed, "n1", "parked")
