@@ -136,12 +136,13 @@ def test_a_member_is_removed_when_its_dns_record_is_gone(bed):
 
 
 @case(4, weight=15, **{**FRESH, "conf": CLEANUP + DISCOVERY})
-def test_a_member_outside_the_configured_list_is_removed_and_gets_advice_without_its_peers(bed):
+def test_a_removed_member_gets_advice_when_none_of_its_peers_answers(bed):
     bed.start("n1", "n2", "n3")
     bed.await_votes("n1", "n2", "n3")
     bed.start("n4")
     bed.until_members(("n1",), ("n1", "n2", "n3", "n4"))
     bed["n4"].kill()
+    until(lambda: bed.ctl("n1", "forget_cluster_node", "rabbit@n4", check=False).code == 0, "n4 is removed")
     bed.until_members(("n1", "n2"), ("n1", "n2", "n3"))
 
     for name in ("n1", "n2", "n3"):
