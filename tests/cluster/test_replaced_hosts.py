@@ -142,7 +142,7 @@ def test_a_removed_member_gets_advice_when_none_of_its_peers_answers(bed):
     bed.start("n4")
     bed.until_members(("n1",), ("n1", "n2", "n3", "n4"))
     bed["n4"].kill()
-    until(lambda: bed.ctl("n1", "forget_cluster_node", "rabbit@n4", check=False).code == 0, "n4 is removed")
+    until(lambda: bed.ctl("n1", "forget_cluster_node", "rabbit@n4", code=None).returncode == 0, "removal")
     bed.until_members(("n1", "n2"), ("n1", "n2", "n3"))
 
     for name in ("n1", "n2", "n3"):
