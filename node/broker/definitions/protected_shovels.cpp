@@ -8,12 +8,9 @@ namespace warren::broker {
 
 bool is_protected_shovel(const metadata::Catalogue& catalogue, std::string_view vhost,
                          std::string_view name) {
-  for (const metadata::ParameterDef& one : catalogue.parameters()) {
-    if (one.component != shovel::kComponent || one.vhost != vhost || one.name != name) continue;
-    const boost::json::value value = parsed_json(one.value);
-    return flag_in(value, "internal");
-  }
-  return false;
+  const metadata::ParameterDef* found = find_parameter(
+      catalogue, std::string(vhost), std::string(shovel::kComponent), std::string(name));
+  return found != nullptr && flag_in(parsed_json(found->value), "internal");
 }
 
 }  // namespace warren::broker
