@@ -15,6 +15,7 @@
 #include "node/broker/policies/policy_choices.h"
 #include "node/broker/reconciliation/differences.h"
 #include "node/broker/reconciliation/policy_risks.h"
+#include "node/shovel/definition.h"
 
 namespace warren::broker {
 
@@ -53,6 +54,8 @@ class Pruner {
   void run() {
     choose_vhosts();
     if (has_list("parameters")) remove_parameters();
+    for (const metadata::ParameterDef& def : pruned_.parameters())
+      if (def.component == shovel::kComponent) spare_ends_of_shovel(def);
     const bool has_topology =
         named_.has_list("queues") || named_.has_list("exchanges") || named_.has_list("bindings");
     for (const metadata::Vhost* vhost : vhosts_) {
@@ -111,11 +114,31 @@ class Pruner {
     }
   }
 
+  /// The host of a URI is ignored, because it may be a node of this cluster.
+  void spare_ends_of_shovel(const metadata::ParameterDef& def) {
+    const auto read = shovel::read_definition(def.vhost, def.name, parsed_json(def.value));
+    if (!read) return;
+    const auto spare = [this](const std::vector<shovel::Uri>& uris, const std::string& queue,
+                              const std::string& exchange) {
+      for (const shovel::Uri& uri : uris) {
+        shovel_ends_.emplace("queue", uri.vhost, queue);
+        shovel_ends_.emplace("exchange", uri.vhost, exchange);
+      }
+    };
+    const shovel::Destination& destination = read->destination;
+    spare(read->source.uris, read->source.queue, read->source.exchange);
+    spare(destination.uris, destination.queue.value_or(""), destination.exchange.value_or(""));
+  }
+
+  bool is_wanted(std::string_view kind, const std::string& vhost, const std::string& name) const {
+    return named_.has(kind, vhost, name) || shovel_ends_.contains({kind, vhost, name});
+  }
+
   void remove_queues(const metadata::Vhost& vhost) {
     for (const auto& entry : vhost.queues) {
       const metadata::QueueDef& queue = entry.second;
       if (is_deleted(after_, queue) || is_temporary_queue(queue) ||
-          named_.has("queue", queue.vhost, queue.name))
+          is_wanted("queue", queue.vhost, queue.name))
         continue;
       PlanStep& step = remove("queue", queue.vhost, queue.name,
                               metadata::DeleteQueue{queue.vhost, queue.name, queue.uid});
@@ -167,7 +190,7 @@ class Pruner {
 
   bool is_unnamed(const metadata::ExchangeDef& exchange) const {
     return !exchange.name.empty() && !has_own_lifetime(exchange) &&
-           !named_.has("exchange", exchange.vhost, exchange.name);
+           !is_wanted("exchange", exchange.vhost, exchange.name);
   }
 
   void remove_exchanges(const metadata::Vhost& vhost) {
@@ -266,6 +289,7 @@ class Pruner {
   PolicyChoices policies_{after_, log_};
   std::vector<const metadata::Vhost*> vhosts_;
   std::set<std::string> scope_, spared_users_;
+  std::set<std::tuple<std::string_view, std::string, std::string>> shovel_ends_;
 };
 
 }  // namespace

@@ -198,5 +198,18 @@ TEST_F(DefinitionsPlanTest, AnExportPrunesNothingAndAnUnnamedVhostGoesWithItsQue
   EXPECT_THAT(steps({file}), Not(testing::Contains("-vhost old")));
 }
 
+TEST_F(DefinitionsPlanTest, APruneSparesTheEndsOfAShovelThatStays) {
+  const std::string shovel = R"({"parameters": [{"vhost": "/", "component": "shovel", "name": "s",
+      "value": {"src-uri": "amqp://", "src-exchange": "in", "dest-uri": "amqp://", "dest-queue": "out"}}]})";
+  apply({shovel, R"({"queues": [{"vhost": "/", "name": "out"}],
+                     "exchanges": [{"vhost": "/", "name": "in", "type": "topic"}]})"});
+  prune_root();
+  const std::string file = queue_with(R"("durable": true)");
+  EXPECT_THAT(steps({file, shovel}), ElementsAre("+queue q"));
+  EXPECT_THAT(steps({file}), ElementsAre("+queue q"));
+  EXPECT_THAT(steps({file, R"({"parameters": []})"}),
+              ElementsAre("+queue q", "-parameter s", "-queue out", "-exchange in"));
+}
+
 }  // namespace
 }  // namespace warren::broker
