@@ -54,8 +54,12 @@ class Pruner {
   void run() {
     choose_vhosts();
     if (has_list("parameters")) remove_parameters();
-    for (const metadata::ParameterDef& def : pruned_.parameters())
-      if (def.component == shovel::kComponent) spare_ends_of_shovel(def);
+    for (const metadata::ParameterDef& def : pruned_.parameters()) {
+      if (def.component != shovel::kComponent) continue;
+      spare_ends_of_shovel(def);
+      if (is_protected_shovel(after_, def.vhost, def.name))
+        with_protected_shovel_.insert(def.vhost);
+    }
     const bool has_topology =
         named_.has_list("queues") || named_.has_list("exchanges") || named_.has_list("bindings");
     for (const metadata::Vhost* vhost : vhosts_) {
@@ -275,6 +279,9 @@ class Pruner {
     if (!rest.queues.empty() || !rest.delays.empty() || context_.use.vhosts.contains(name))
       return plan_.warn(
           fmt::format("vhost '{}' is not removed, because queues remain in it", name));
+    if (with_protected_shovel_.contains(name))
+      return plan_.warn(
+          fmt::format("vhost '{}' is not removed, because it has a protected shovel", name));
     PlanStep& step = remove("vhost", "", name, metadata::DeleteVhost{name});
     if (vhost.client_state != metadata::ClientState{})
       step.risks.emplace_back("The retained messages and the sessions of its clients are dropped.");
@@ -289,6 +296,7 @@ class Pruner {
   PolicyChoices policies_{after_, log_};
   std::vector<const metadata::Vhost*> vhosts_;
   std::set<std::string> scope_, spared_users_;
+  std::set<std::string> with_protected_shovel_;  ///< virtual hosts
   std::set<std::tuple<std::string_view, std::string, std::string>> shovel_ends_;
 };
 

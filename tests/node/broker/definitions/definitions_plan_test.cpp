@@ -211,5 +211,15 @@ TEST_F(DefinitionsPlanTest, APruneSparesTheEndsOfAShovelThatStays) {
               ElementsAre("+queue q", "-parameter s", "-queue out", "-exchange in"));
 }
 
+TEST_F(DefinitionsPlanTest, AVhostWithAProtectedShovelIsNotPruned) {
+  apply({R"({"vhosts": [{"name": "relay"}],
+      "parameters": [{"vhost": "relay", "component": "shovel", "name": "s", "value": {"internal": true,
+          "src-uri": "amqp://a", "src-queue": "q", "dest-uri": "amqp://b", "dest-queue": "q"}}]})"});
+  request_.prunes = request_.all_vhosts = true;
+  const std::string file = R"({"vhosts": [{"name": "/"}], "parameters": []})";
+  EXPECT_THAT(steps({file}), IsEmpty());
+  EXPECT_THAT(plan({file})->warnings, ElementsAre(HasSubstr("protected shovel")));
+}
+
 }  // namespace
 }  // namespace warren::broker
