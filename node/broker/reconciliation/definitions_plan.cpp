@@ -286,6 +286,8 @@ Result<DefinitionsPlan> plan_definitions(std::span<const DefinitionsDocument> do
                                          const PlanRequest& request, const ClientUse& use) {
   if (request.all_vhosts && !request.vhosts.empty())
     return make_error(Errc::invalid_argument, "the scope is either some virtual hosts or all");
+  if (request.vhosts.contains(""))
+    return make_error(Errc::invalid_argument, "the name of a virtual host of the scope is empty");
   if (request.prunes && !request.all_vhosts && request.vhosts.empty())
     return make_error(Errc::invalid_argument,
                       "a prune needs a scope; name its virtual hosts, or ask for all of them");

@@ -221,5 +221,11 @@ TEST_F(DefinitionsPlanTest, AVhostWithAProtectedShovelIsNotPruned) {
   EXPECT_THAT(plan({file})->warnings, ElementsAre(HasSubstr("protected shovel")));
 }
 
+TEST_F(DefinitionsPlanTest, AnEmptyNameIsNoScope) {
+  request_.vhosts = {""};
+  EXPECT_THAT(steps({R"({"global_parameters": [{"name": "p", "value": 1}]})"}),
+              ElementsAre(HasSubstr("is empty")));
+}
+
 }  // namespace
 }  // namespace warren::broker
