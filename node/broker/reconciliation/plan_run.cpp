@@ -126,6 +126,9 @@ class PlanTasks {
     return plan_->commands[plan_->steps[step].command];
   }
 
+  /// A queue that the plan has shown without a risk may have got messages since then.
+  bool is_forced(const PlanStep& step) const { return force_ && !step.risks.empty(); }
+
   void propose(std::size_t first, std::size_t count, PlanTaskDone done) const {
     std::vector<metadata::Command> commands;
     for (std::size_t step = first; step < first + count; ++step) {
@@ -143,7 +146,7 @@ class PlanTasks {
 
   void change(const PlanStep& step, metadata::QueueUid uid, PlanTaskDone done) const {
     Alteration request = plan_->alterations.at(uid);
-    request.force = force_;
+    request.force = is_forced(step);
     alter_queue(
         broker_, uid, request, actor_,
         [subject = subject_of(step), done = std::move(done)](const Result<AlterationPlan>& end) {
@@ -158,7 +161,7 @@ class PlanTasks {
     const auto queue = broker_.queues().endpoint(uid);
     if (!queue || broker_.catalogue().find_queue(step.vhost, step.name) == nullptr) return done({});
     delete_queue_as(
-        broker_, actor_, queue, {!force_, !force_},
+        broker_, actor_, queue, {!is_forced(step), !is_forced(step)},
         [subject = subject_of(step), done = std::move(done)](const QueueDeletion& end) {
           if (end.refused == QueueError::none) return done(outcome_of_step(end.result));
           if (end.refused == QueueError::gone) return done({});
