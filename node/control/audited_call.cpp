@@ -104,6 +104,9 @@ std::optional<AuditLine> call_line(std::string_view method, const json::object& 
   if (only_reads(method, args)) return std::nullopt;
   AuditLine line(method);
   for (const auto key : kAuditedArguments) add_audited_value(line, key, args.if_contains(key));
+  if (method == "apply_definitions")
+    for (const char* key : {"vhosts", "all_vhosts", "prune", "force"})
+      add_audited_value(line, key, args.if_contains(key));
   if (method == "put_user")  // it replaces the user, with or without a password
     line.add_flag("can_log_in",
                   args.contains("password") || !text_in(args, "password_hash").empty());

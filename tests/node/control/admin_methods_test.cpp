@@ -40,5 +40,12 @@ TEST(AdminMethods, ADryRunIsNotAudited) {
   }
 }
 
+TEST(AdminMethods, TheAuditLineOfAnApplySaysItsScopeAndItsForce) {
+  const auto line =
+      call_line("apply_definitions",
+                {{"vhosts", boost::json::array{"a", "b"}}, {"prune", true}, {"force", true}});
+  EXPECT_THAT(line->text({}), testing::HasSubstr("vhosts=a,b prune=true force=true"));
+}
+
 }  // namespace
 }  // namespace warren::server
