@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <variant>
 
@@ -64,6 +65,7 @@ class Pruner {
         named_.has_list("queues") || named_.has_list("exchanges") || named_.has_list("bindings");
     for (const metadata::Vhost* vhost : vhosts_) {
       if (has_topology) {
+        trace_delays(*vhost);
         remove_queues(*vhost);
         remove_bindings(*vhost);
         remove_exchanges(*vhost);
@@ -138,6 +140,39 @@ class Pruner {
     return named_.has(kind, vhost, name) || shovel_ends_.contains({kind, vhost, name});
   }
 
+  /// A delayed message is routed when it is due. An exchange that goes has a risk of its own.
+  void trace_delays(const metadata::Vhost& vhost) {
+    delays_through_.clear();
+    for (const auto& [name, delay] : vhost.delays) {
+      const metadata::ExchangeDef* exchange = after_.find_exchange(vhost.def.name, name);
+      if (exchange == nullptr || is_unnamed(*exchange)) continue;
+      for (std::vector<std::string> open{name}; !open.empty();) {
+        const std::string source = std::move(open.back());
+        open.pop_back();
+        if (!delays_through_[source].insert(delay->uid).second) continue;
+        for (const metadata::BindingDef& def : after_.bindings_from(vhost.def.name, source))
+          if (!def.to_queue) open.push_back(def.destination);
+      }
+    }
+  }
+
+  /// Requires: the step removes these bindings.
+  void add_risk_of_delays(PlanStep& step, const std::vector<metadata::BindingDef>& bindings) {
+    std::set<metadata::QueueUid> delays;
+    for (const metadata::BindingDef& def : bindings)
+      if (const auto found = delays_through_.find(def.source); found != delays_through_.end())
+        delays.insert(found->second.begin(), found->second.end());
+    for (const metadata::QueueUid uid : delays) {
+      const auto use = context_.use.queues.find(uid);
+      if (use == context_.use.queues.end()) {
+        add_unknown_occupancy(plan_, step, uid);
+      } else if (use->second.has_messages) {
+        step.risks.emplace_back("Delayed messages that lose their route are dropped.");
+        return;
+      }
+    }
+  }
+
   void remove_queues(const metadata::Vhost& vhost) {
     for (const auto& entry : vhost.queues) {
       const metadata::QueueDef& queue = entry.second;
@@ -156,6 +191,7 @@ class Pruner {
         if (use->second.has_consumers)
           step.risks.emplace_back("The queue's consumers are cancelled.");
       }
+      add_risk_of_delays(step, after_.bindings_to(queue.vhost, queue.name, true));
     }
   }
 
@@ -175,7 +211,8 @@ class Pruner {
     for (const auto& [key, def] : vhost.bindings) {
       if (def.to_queue && pruned_.find_queue(def.vhost, def.destination) == nullptr) continue;
       if (!named_.has(def) && !is_of_client(def))
-        remove("binding", def.vhost, binding_name(def), metadata::Unbind{def});
+        add_risk_of_delays(remove("binding", def.vhost, binding_name(def), metadata::Unbind{def}),
+                           {def});
     }
   }
 
@@ -298,6 +335,8 @@ class Pruner {
   std::set<std::string> scope_, spared_users_;
   std::set<std::string> with_protected_shovel_;  ///< virtual hosts
   std::set<std::tuple<std::string_view, std::string, std::string>> shovel_ends_;
+  /// The queues of delayed messages that can reach each exchange of the present virtual host.
+  std::map<std::string, std::set<metadata::QueueUid>> delays_through_;
 };
 
 }  // namespace

@@ -227,5 +227,24 @@ TEST_F(DefinitionsPlanTest, AnEmptyNameIsNoScope) {
               ElementsAre(HasSubstr("is empty")));
 }
 
+TEST_F(DefinitionsPlanTest, TheRouteOfWaitingDelayedMessagesIsRemovedOnlyByForce) {
+  const std::string file = R"({"exchanges": [{"vhost": "/", "name": "inner", "type": "fanout"},
+      {"vhost": "/", "name": "later", "type": "x-delayed-message", "arguments": {"x-delayed-type": "fanout"}}]})";
+  apply({file, R"({"queues": [{"vhost": "/", "name": "q"}, {"vhost": "/", "name": "unbound"}],
+      "bindings": [{"vhost": "/", "source": "later", "destination": "inner", "destination_type": "exchange"},
+                   {"vhost": "/", "source": "inner", "destination": "q"}]})"});
+  metadata::DeclareQueue delay;
+  delay.def.vhost = "/";
+  delay.def.name = "later";
+  delay.def.durable = delay.def.delays = true;
+  ASSERT_TRUE(catalogue_.apply(delay));
+  prune_root();
+  EXPECT_THAT(steps({file}),
+              ElementsAre("-queue q", "-queue unbound", "-binding later -> inner ()"));
+  use_.queues[catalogue_.find_delay("/", "later")->uid].has_messages = true;
+  EXPECT_THAT(steps({file}),
+              ElementsAre("-queue q!", "-queue unbound", "-binding later -> inner ()!"));
+}
+
 }  // namespace
 }  // namespace warren::broker
