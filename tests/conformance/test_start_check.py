@@ -90,3 +90,19 @@ def test_each_faulty_definition_is_reported_and_a_stored_vhost_is_none(env):
         7,
         {"vhost": "v", "name": "q", "arguments": {"x-max-length": "long"}}]}""")
     finds(node, "definitions/b.json: .*line 2", *(f"definitions/c.json: .*line {n}," for n in (2, 3, 4)))
+
+
+@case("own", **OWN)
+def test_followed_files_that_the_node_would_refuse_are_a_fault(env):
+    node = env.suite.nodes.make(env.name("check"))
+    path = node.folder / "followed.json"
+    queue = {"vhost": "/", "name": "q"}
+    path.write_text(json.dumps({"queues": [queue, {**queue, "auto_delete": True}]}))
+    node.config_path.write_text(f"definitions.follow.path = {path}\n")
+    finds(node, "followed.json: queue 'q' .* is defined twice")
+    path.write_text(json.dumps({"queues": [queue, {"vhost": "/"}]}, indent=1))
+    finds(node, r"followed.json: queues\[1\]")
+    path.write_text(json.dumps({"queues": [queue]}))
+    eq(check(node)[:2], (0, []))
+    node.config_path.write_text(f"definitions.follow.path = {path}\ndefinitions.follow.prune = true\n")
+    finds(node, "followed.json: a prune needs a scope")

@@ -7,6 +7,7 @@
 #include "node/app/app_options.h"
 #include "node/app/definitions_path.h"
 #include "node/broker/definitions/without_effect.h"
+#include "node/broker/reconciliation/definitions_plan.h"
 #include "node/config/formats/definition_files.h"
 #include "node/runtime/check/placed_text.h"
 
@@ -66,13 +67,24 @@ class DefinitionsCheck {
     if (!files) return {.refusals = {files.error()}};
     std::vector<broker::DefinitionsDocument> documents;
     for (auto& file : *files) documents.push_back({std::move(file.path), std::move(file.text)});
-    const auto vhosts = config_.get_all("definitions.follow.vhosts.$num");
+    broker::PlanRequest request{.prunes = config_.get_bool("definitions.follow.prune"),
+                                .all_vhosts = config_.get_bool("definitions.follow.all_vhosts"),
+                                .options = options_};
+    for (const auto& [key, entry] : config_.get_all("definitions.follow.vhosts.$num"))
+      request.vhosts.insert(entry.text);
     auto read = broker::read_documents(
         documents, catalogue_, options_,
-        {.default_vhost = vhosts.size() == 1 ? vhosts.front().second.text : "",
+        {.default_vhost = request.vhosts.size() == 1 ? *request.vhosts.begin() : "",
          .describes_state = true,
          .goes_on = true});
-    return read ? std::move(*read) : broker::Statements{.refusals = {read.error()}};
+    if (!read) return {.refusals = {read.error()}};
+    // Bindings between stored objects are left out here, so the files may only seem to be empty.
+    if (has_data_ && read->needed.empty() && !options_.left_out->empty()) return std::move(*read);
+    // The plan also judges the scope and the agreement of the files, but stops at its first fault.
+    const auto plan = broker::plan_definitions(documents, catalogue_, request);
+    if (!plan && std::ranges::count(read->refusals, plan.error().text, &Error::text) == 0)
+      read->refusals.push_back(make_error(plan.error().code, path + ": " + plan.error().text));
+    return std::move(*read);
   }
 
   /// With `may_use_stored`, the definitions may refer to objects that the check does not see.
