@@ -70,9 +70,13 @@ struct PlanRequest {
   ImportOptions options{};
   /// The node's settings create these with each virtual host, so they are never pruned.
   std::set<std::string> default_users{}, default_operator_policies{};
+  std::map<std::string, std::string> static_shovels{};  ///< the settings of the node, as JSON
   std::int64_t now_ms{0};
   Millis default_consumer_timeout{0};
 };
+
+/// The most text that a node with this memory budget takes in for a plan. It is held several times.
+constexpr std::size_t documents_bytes_max(std::uint64_t budget) { return budget / 8; }
 
 /// A caller that finds `unknown_queues` in the plan asks their leaders, and plans again.
 /// Errors: those of read_documents(); invalid_argument for a prune without a scope and, unless it

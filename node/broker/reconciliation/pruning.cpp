@@ -16,6 +16,8 @@
 #include "node/broker/policies/policy_choices.h"
 #include "node/broker/reconciliation/differences.h"
 #include "node/broker/reconciliation/policy_risks.h"
+#include "node/broker/reconciliation/relay_routes.h"
+#include "node/broker/reconciliation/shovel_ends.h"
 #include "node/shovel/definition.h"
 
 namespace warren::broker {
@@ -55,20 +57,15 @@ class Pruner {
   void run() {
     choose_vhosts();
     if (has_list("parameters")) remove_parameters();
-    for (const metadata::ParameterDef& def : pruned_.parameters()) {
-      if (def.component != shovel::kComponent) continue;
-      spare_ends_of_shovel(def);
-      if (is_protected_shovel(after_, def.vhost, def.name))
-        with_protected_shovel_.insert(def.vhost);
-    }
+    find_shovels();
     const bool has_topology =
         named_.has_list("queues") || named_.has_list("exchanges") || named_.has_list("bindings");
     for (const metadata::Vhost* vhost : vhosts_) {
       if (has_topology) {
-        trace_delays(*vhost);
-        remove_queues(*vhost);
-        remove_bindings(*vhost);
-        remove_exchanges(*vhost);
+        const RelayRoutes routes = relay_routes(*vhost);
+        remove_queues(*vhost, routes);
+        remove_bindings(*vhost, routes);
+        remove_exchanges(*vhost, routes);
       }
       if (has_topology || named_.has_list("policies")) remove_policies(vhost->policies);
       if (named_.has_list("parameters")) remove_policies(vhost->operator_policies);
@@ -120,49 +117,64 @@ class Pruner {
     }
   }
 
-  /// The host of a URI is ignored, because it may be a node of this cluster.
-  void spare_ends_of_shovel(const metadata::ParameterDef& def) {
-    const auto read = shovel::read_definition(def.vhost, def.name, parsed_json(def.value));
-    if (!read) return;
-    const auto spare = [this](const std::vector<shovel::Uri>& uris, const std::string& queue,
-                              const std::string& exchange) {
-      for (const shovel::Uri& uri : uris) {
-        shovel_ends_.emplace("queue", uri.vhost, queue);
-        shovel_ends_.emplace("exchange", uri.vhost, exchange);
-      }
-    };
-    const shovel::Destination& destination = read->destination;
-    spare(read->source.uris, read->source.queue, read->source.exchange);
-    spare(destination.uris, destination.queue.value_or(""), destination.exchange.value_or(""));
+  void find_shovels() {
+    for (const metadata::ParameterDef& def : pruned_.parameters()) {
+      if (def.component != shovel::kComponent) continue;
+      if (const auto read = shovel::read_definition(def.vhost, def.name, parsed_json(def.value)))
+        shovel_ends_.add(*read);
+      if (is_protected_shovel(after_, def.vhost, def.name))
+        with_protected_shovel_.insert(def.vhost);
+    }
+    for (const auto& [name, value] : context_.request.static_shovels)
+      if (const auto read = shovel::read_static_definition(name, parsed_json(value)))
+        shovel_ends_.add(*read);
   }
 
   bool is_wanted(std::string_view kind, const std::string& vhost, const std::string& name) const {
-    return named_.has(kind, vhost, name) || shovel_ends_.contains({kind, vhost, name});
+    return named_.has(kind, vhost, name) || shovel_ends_.has(kind, vhost, name);
   }
 
-  /// A delayed message is routed when it is due. An exchange that goes has a risk of its own.
-  void trace_delays(const metadata::Vhost& vhost) {
-    delays_through_.clear();
-    for (const auto& [name, delay] : vhost.delays) {
-      const metadata::ExchangeDef* exchange = after_.find_exchange(vhost.def.name, name);
-      if (exchange == nullptr || is_unnamed(*exchange)) continue;
-      for (std::vector<std::string> open{name}; !open.empty();) {
-        const std::string source = std::move(open.back());
-        open.pop_back();
-        if (!delays_through_[source].insert(delay->uid).second) continue;
-        for (const metadata::BindingDef& def : after_.bindings_from(vhost.def.name, source))
-          if (!def.to_queue) open.push_back(def.destination);
-      }
+  bool is_unnamed(const metadata::QueueDef& queue) const {
+    return !is_deleted(after_, queue) && !is_temporary_queue(queue) &&
+           !is_wanted("queue", queue.vhost, queue.name);
+  }
+
+  bool is_unnamed(const metadata::ExchangeDef& exchange) const {
+    return !exchange.name.empty() && !has_own_lifetime(exchange) &&
+           !is_wanted("exchange", exchange.vhost, exchange.name);
+  }
+
+  /// Only the routes that begin at a remaining queue or exchange count.
+  RelayRoutes relay_routes(const metadata::Vhost& vhost) {
+    RelayRoutes routes(after_, vhost.def.name);
+    std::set<std::pair<std::string, std::string>> keyed;
+    for (const auto& entry : vhost.queues) {
+      const metadata::QueueDef& queue = entry.second;
+      if (is_unnamed(queue)) continue;
+      const auto settings = effective_settings(queue, policies_.of(queue));
+      if (!settings.dead_letter_exchange) continue;
+      if (settings.dead_letter_routing_key)
+        keyed.emplace(*settings.dead_letter_exchange, *settings.dead_letter_routing_key);
+      else
+        routes.add_route(*settings.dead_letter_exchange, {.has_fallbacks = true});
     }
+    routes.add_keyed_routes(keyed);
+    for (const auto& [name, exchange] : vhost.exchanges) {
+      if (name.empty() || is_unnamed(exchange)) continue;
+      if (const auto alternate = effective_alternate_exchange(exchange, policies_.of(exchange)))
+        routes.add_route(*alternate, {.has_fallbacks = true});
+      if (const auto* delay = after_.find_delay(vhost.def.name, name))
+        routes.add_route(name, {.delays = {delay->uid}});
+    }
+    return routes;
   }
 
-  /// Requires: the step removes these bindings.
-  void add_risk_of_delays(PlanStep& step, const std::vector<metadata::BindingDef>& bindings) {
-    std::set<metadata::QueueUid> delays;
-    for (const metadata::BindingDef& def : bindings)
-      if (const auto found = delays_through_.find(def.source); found != delays_through_.end())
-        delays.insert(found->second.begin(), found->second.end());
-    for (const metadata::QueueUid uid : delays) {
+  /// Requires: the step removes a part of the route of these messages.
+  void add_risks_of_route(PlanStep& step, const RelayedMessages& messages) {
+    if (messages.has_fallbacks)
+      step.risks.emplace_back(
+          "Dead letters or unroutable messages that lose their route are dropped.");
+    for (const metadata::QueueUid uid : messages.delays) {
       const auto use = context_.use.queues.find(uid);
       if (use == context_.use.queues.end()) {
         add_unknown_occupancy(plan_, step, uid);
@@ -173,12 +185,10 @@ class Pruner {
     }
   }
 
-  void remove_queues(const metadata::Vhost& vhost) {
+  void remove_queues(const metadata::Vhost& vhost, const RelayRoutes& routes) {
     for (const auto& entry : vhost.queues) {
       const metadata::QueueDef& queue = entry.second;
-      if (is_deleted(after_, queue) || is_temporary_queue(queue) ||
-          is_wanted("queue", queue.vhost, queue.name))
-        continue;
+      if (!is_unnamed(queue)) continue;
       PlanStep& step = remove("queue", queue.vhost, queue.name,
                               metadata::DeleteQueue{queue.vhost, queue.name, queue.uid});
       const auto use = context_.use.queues.find(queue.uid);
@@ -191,7 +201,7 @@ class Pruner {
         if (use->second.has_consumers)
           step.risks.emplace_back("The queue's consumers are cancelled.");
       }
-      add_risk_of_delays(step, after_.bindings_to(queue.vhost, queue.name, true));
+      add_risks_of_route(step, routes.into_queue(queue.name));
     }
   }
 
@@ -207,38 +217,18 @@ class Pruner {
   }
 
   /// The bindings of a removed queue end with it.
-  void remove_bindings(const metadata::Vhost& vhost) {
+  void remove_bindings(const metadata::Vhost& vhost, const RelayRoutes& routes) {
     for (const auto& [key, def] : vhost.bindings) {
       if (def.to_queue && pruned_.find_queue(def.vhost, def.destination) == nullptr) continue;
-      if (!named_.has(def) && !is_of_client(def))
-        add_risk_of_delays(remove("binding", def.vhost, binding_name(def), metadata::Unbind{def}),
-                           {def});
+      if (named_.has(def) || shovel_ends_.has(def) || is_of_client(def)) continue;
+      add_risks_of_route(remove("binding", def.vhost, binding_name(def), metadata::Unbind{def}),
+                         routes.through_binding(def));
     }
   }
 
-  /// The exchanges to which the remaining objects send their dead letters or unroutable messages.
-  std::set<std::string> fallback_exchanges(const metadata::Vhost& vhost) {
-    std::set<std::string> names;
-    for (const auto& entry : vhost.queues)
-      if (const metadata::QueueDef* queue = pruned_.find_queue(vhost.def.name, entry.first))
-        names.insert(
-            effective_settings(*queue, policies_.of(*queue)).dead_letter_exchange.value_or(""));
-    for (const auto& [name, exchange] : vhost.exchanges)
-      if (!is_unnamed(exchange))
-        names.insert(effective_alternate_exchange(exchange, policies_.of(exchange)).value_or(""));
-    return names;
-  }
-
-  bool is_unnamed(const metadata::ExchangeDef& exchange) const {
-    return !exchange.name.empty() && !has_own_lifetime(exchange) &&
-           !is_wanted("exchange", exchange.vhost, exchange.name);
-  }
-
-  void remove_exchanges(const metadata::Vhost& vhost) {
-    std::optional<std::set<std::string>> fallbacks;
+  void remove_exchanges(const metadata::Vhost& vhost, const RelayRoutes& routes) {
     for (const auto& [name, def] : vhost.exchanges) {
       if (!is_unnamed(def)) continue;
-      if (!fallbacks) fallbacks = fallback_exchanges(vhost);
       const bool serves_clients = context_.use.exchanges.contains({def.vhost, name}) ||
                                   !pruned_.bindings_from(def.vhost, name).empty() ||
                                   !pruned_.bindings_to(def.vhost, name, false).empty();
@@ -246,9 +236,7 @@ class Pruner {
           remove("exchange", def.vhost, name, metadata::DeleteExchange{def.vhost, name});
       if (serves_clients)
         step.risks.emplace_back("Temporary queues or exchanges of clients lose their bindings.");
-      if (fallbacks->contains(name))
-        step.risks.emplace_back(
-            "The dead letters or unroutable messages that go to it are dropped.");
+      add_risks_of_route(step, routes.through_exchange(name));
       if (after_.find_delay(def.vhost, name) != nullptr)
         step.risks.emplace_back("The exchange's delayed messages are dropped.");
     }
@@ -319,6 +307,11 @@ class Pruner {
     if (with_protected_shovel_.contains(name))
       return plan_.warn(
           fmt::format("vhost '{}' is not removed, because it has a protected shovel", name));
+    if (std::ranges::any_of(rest.exchanges, [&](const auto& entry) {
+          return shovel_ends_.has("exchange", name, entry.first);
+        }))
+      return plan_.warn(
+          fmt::format("vhost '{}' is not removed, because a shovel uses its exchanges", name));
     PlanStep& step = remove("vhost", "", name, metadata::DeleteVhost{name});
     if (vhost.client_state != metadata::ClientState{})
       step.risks.emplace_back("The retained messages and the sessions of its clients are dropped.");
@@ -334,9 +327,7 @@ class Pruner {
   std::vector<const metadata::Vhost*> vhosts_;
   std::set<std::string> scope_, spared_users_;
   std::set<std::string> with_protected_shovel_;  ///< virtual hosts
-  std::set<std::tuple<std::string_view, std::string, std::string>> shovel_ends_;
-  /// The queues of delayed messages that can reach each exchange of the present virtual host.
-  std::map<std::string, std::set<metadata::QueueUid>> delays_through_;
+  ShovelEnds shovel_ends_;
 };
 
 }  // namespace

@@ -63,6 +63,8 @@ broker::PlanRequest plan_request_of(const AdminCall& call, bool is_import) {
     request.default_users.insert(wanted.user.name);
   for (const auto& [pattern, policy] : node.access.restrictions.default_policies)
     request.default_operator_policies.insert(policy.name);
+  for (const auto& [key, entry] : call.node.config().get_all("shovel.static.$name"))
+    request.static_shovels[key] = entry.text;
   return request;
 }
 

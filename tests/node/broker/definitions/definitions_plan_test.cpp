@@ -246,5 +246,60 @@ TEST_F(DefinitionsPlanTest, TheRouteOfWaitingDelayedMessagesIsRemovedOnlyByForce
               ElementsAre("-queue q!", "-queue unbound", "-binding later -> inner ()!"));
 }
 
+TEST_F(DefinitionsPlanTest, TheRouteBehindADeadLetterOrAlternateExchangeIsRemovedOnlyByForce) {
+  const std::string route = R"({"exchanges": [{"vhost": "/", "name": "fallback", "type": "fanout"},
+                                              {"vhost": "/", "name": "inner", "type": "fanout"}]})";
+  apply({route, R"({"queues": [{"vhost": "/", "name": "parked"}, {"vhost": "/", "name": "unbound"}],
+      "bindings": [{"vhost": "/", "source": "fallback", "destination": "inner", "destination_type": "exchange"},
+                   {"vhost": "/", "source": "inner", "destination": "parked"}]})"});
+  prune_root();
+  EXPECT_THAT(steps({route}),
+              ElementsAre("-queue parked", "-queue unbound", "-binding fallback -> inner ()"));
+  for (
+      const char* sender : {
+          R"({"queues": [{"name": "q", "arguments": {"x-dead-letter-exchange": "fallback"}}]})",
+          R"({"queues": [{"name": "q", "arguments": {"x-dead-letter-exchange": "fallback", "x-dead-letter-routing-key": "k"}}]})",
+          R"({"exchanges": [{"name": "x", "type": "topic", "arguments": {"alternate-exchange": "fallback"}}]})",
+          R"({"policies": [{"name": "p", "pattern": "^amq.topic$", "definition": {"alternate-exchange": "fallback"}}]})",
+      })
+    EXPECT_THAT(steps({route, sender}),
+                ElementsAre(testing::StartsWith("+"), "-queue parked!", "-queue unbound",
+                            "-binding fallback -> inner ()!"))
+        << sender;
+}
+
+TEST_F(DefinitionsPlanTest, AQueueThatGoesTakesItsOwnDeadLetterQueueAlongWithoutForce) {
+  const std::string file = R"({"exchanges": [{"vhost": "/", "name": "dlx", "type": "direct"}],
+      "queues": [{"vhost": "/", "name": "a", "arguments": {"x-dead-letter-exchange": "dlx", "x-dead-letter-routing-key": "a"}},
+                 {"vhost": "/", "name": "c", "arguments": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "c.dead"}}]})";
+  apply({file,
+         R"({"queues": [{"vhost": "/", "name": "b", "arguments": {"x-dead-letter-exchange": "dlx"}},
+          {"vhost": "/", "name": "a.dead"}, {"vhost": "/", "name": "b.dead"}, {"vhost": "/", "name": "c.dead"}],
+      "bindings": [{"vhost": "/", "source": "dlx", "destination": "a.dead", "routing_key": "a"},
+                   {"vhost": "/", "source": "dlx", "destination": "b.dead", "routing_key": "b"}]})"});
+  prune_root();
+  EXPECT_THAT(steps({file}),
+              ElementsAre("-queue a.dead!", "-queue b", "-queue b.dead", "-queue c.dead!"));
+}
+
+TEST_F(DefinitionsPlanTest, APruneSparesWhatAStaticShovelUsesOrDeclares) {
+  apply({R"({"vhosts": [{"name": "far"}],
+      "queues": [{"vhost": "/", "name": "in"}, {"vhost": "/", "name": "out"}, {"vhost": "/", "name": "old"}],
+      "exchanges": [{"vhost": "/", "name": "feed", "type": "topic"}, {"vhost": "far", "name": "x", "type": "topic"}],
+      "bindings": [{"vhost": "/", "source": "feed", "destination": "in", "routing_key": "declared"},
+                   {"vhost": "/", "source": "feed", "destination": "in", "routing_key": "other"}]})"});
+  request_.prunes = request_.all_vhosts = true;
+  request_.static_shovels = {
+      {"near",
+       R"({"src-uri": "amqp://", "src-queue": "in", "dest-uri": "amqp://", "dest-exchange": "",
+          "dest-exchange-key": "out", "src-declarations": [{"method": "queue.declare", "queue": "in"},
+              {"method": "queue.bind", "exchange": "feed", "routing_key": "declared"}]})"},
+      {"far",
+       R"({"src-uri": "amqp://", "src-queue": "in", "dest-uri": "amqp:///far", "dest-exchange": "x"})"},
+      {"broken", "{"}};
+  EXPECT_THAT(steps({R"({"vhosts": [{"name": "/"}], "queues": [], "parameters": []})"}),
+              ElementsAre("-queue old", "-binding feed -> in (other)"));
+}
+
 }  // namespace
 }  // namespace warren::broker
