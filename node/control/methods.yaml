@@ -212,7 +212,7 @@ actions:
       3.3). A dry run, and an import with `report`, also have "policy_effects". "kept" names the objects that differ'
   apply_definitions:
     arguments: '`documents`[{name, packed (base64 of gzip)}] `vhosts`[] `all_vhosts` `prune` `force` `dry_run` `as_user`
-      `limit` (1000 listed steps) `report` (sends rows)'
+      `limit` (1000 listed steps) `report` (sends rows) `defer_removals` (judges the removals, but only counts them, in "deferred")'
     result: 'rows {"done","total"}, and the plan as in docs/operate/definitions.md; `dry_run` may give {"ok": false, "fault"}'
   export_definitions:
     result: the definitions object, in RabbitMQ's format

@@ -41,13 +41,28 @@ Result<std::vector<std::string>> definition_paths(const std::string& path) {
   return paths;
 }
 
+/// A file without a size counts as empty, and fails when it is read.
+std::uintmax_t size_of_files(const std::vector<std::string>& paths) {
+  std::uintmax_t sum = 0;
+  for (const std::string& path : paths) {
+    std::error_code error;
+    if (const std::uintmax_t size = std::filesystem::file_size(path, error); !error) sum += size;
+  }
+  return sum;
+}
+
 }  // namespace
 
-Result<std::vector<DefinitionFile>> read_definition_files(const std::string& path) {
+Result<std::vector<DefinitionFile>> read_definition_files(const std::string& path,
+                                                          std::size_t most) {
   const auto paths = definition_paths(path);
   if (!paths) return paths.error();
+  std::size_t room = std::min(most, kDefinitionFilesBytesMax);
+  if (const std::uintmax_t size = size_of_files(*paths); size > room)
+    return make_error(
+        Errc::invalid_argument,
+        fmt::format("the definitions have {} bytes, but there is memory for only {}", size, room));
   std::vector<DefinitionFile> files;
-  std::size_t room = 512 << 20;
   for (const std::string& file : *paths) {
     const auto bytes = read_regular_file(file, room);
     if (!bytes)

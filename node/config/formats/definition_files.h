@@ -2,6 +2,7 @@
 // Reads the definitions at a path: one file, or the JSON files of a folder and its subfolders.
 // Hidden files and folders are skipped, such as those of editors and of a mounted ConfigMap.
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -15,8 +16,12 @@ struct DefinitionFile {
   std::string text;  ///< as plain_text() gives it
 };
 
-/// Order: by path. Errors: io, also for a folder without such files; those of plain_text().
-Result<std::vector<DefinitionFile>> read_definition_files(const std::string& path);
+inline constexpr std::size_t kDefinitionFilesBytesMax = 512 << 20;
+
+/// Order: by path. Errors: io, also for a folder without such files; those of plain_text();
+/// invalid_argument, before anything is read, if the files have more than `most` bytes together.
+Result<std::vector<DefinitionFile>> read_definition_files(
+    const std::string& path, std::size_t most = kDefinitionFilesBytesMax);
 
 /// Differs whenever a file was written, replaced, added or removed.
 struct FilesVersion {

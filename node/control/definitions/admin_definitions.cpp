@@ -92,6 +92,7 @@ class DefinitionsCall : public std::enable_shared_from_this<DefinitionsCall> {
         request_(plan_request_of(call, is_import)),
         is_dry_run_(call.flag("dry_run")),
         forces_(call.flag("force")),
+        defers_removals_(call.flag("defer_removals")),
         reports_(call.flag("report")),
         with_limits_(call.flag("with_limits")),
         listed_(static_cast<std::size_t>(
@@ -182,6 +183,11 @@ class DefinitionsCall : public std::enable_shared_from_this<DefinitionsCall> {
     answer_ = broker::plan_report(*plan_, listed_);
     broker::add_plan_verdict(*plan_, answer_);
     admission_ = broker::check_plan(*plan_, forces_);
+    // The removals are the last steps, so no other one depends on them.
+    if (defers_removals_)
+      answer_["deferred"] = std::erase_if(plan_->steps, [](const broker::PlanStep& step) {
+        return step.action == broker::PlanStep::Action::remove;
+      });
   }
 
   void describe_import() {
@@ -224,7 +230,7 @@ class DefinitionsCall : public std::enable_shared_from_this<DefinitionsCall> {
     is_dry_run_ ? call_.sink->done(answer_) : reconcile();
   }
 
-  /// The commands that no step refers to are outside the scope.
+  /// The commands that no step refers to are deferred, or outside the scope.
   Result<void> check_room() const {
     if (plan_->steps.size() == plan_->commands.size())
       return broker::check_limits(call_.broker(), plan_->commands);
@@ -277,7 +283,7 @@ class DefinitionsCall : public std::enable_shared_from_this<DefinitionsCall> {
 
   const AdminCall call_;
   const broker::PlanRequest request_;
-  const bool is_dry_run_, forces_, reports_, with_limits_;
+  const bool is_dry_run_, forces_, defers_removals_, reports_, with_limits_;
   const std::size_t listed_;
   const std::uint64_t budget_;
   const ReadDocuments read_;
@@ -325,14 +331,20 @@ void import_method(AdminCall& call) {
 }
 
 void apply_method(AdminCall& call) {
+  const std::size_t most = std::min(kUnpackedDefinitionsMax,
+                                    broker::documents_bytes_max(call.broker().memory().budget()));
   apply_definitions(
-      call, [given = take_argument(call, "documents")]() -> Result<DefinitionsDocuments> {
+      call, [given = take_argument(call, "documents"), most]() -> Result<DefinitionsDocuments> {
         if (!given->is_array())
           return make_error(Errc::invalid_argument, "documents must be a list");
         DefinitionsDocuments documents;
-        std::size_t room = kUnpackedDefinitionsMax;
+        std::size_t room = most;
         for (const json::value& one : given->get_array()) {
           auto document = unpack_document(text_in(one, "name"), text_view_in(one, "packed"), room);
+          if (!document && document.error().code == Errc::exhausted)
+            return make_error(
+                Errc::invalid_argument,
+                fmt::format("the node has no memory for definitions of more than {} bytes", most));
           if (!document) return document.error();
           room -= document->text.size();
           documents.push_back(std::move(*document));

@@ -9,6 +9,7 @@
 
 #include "base/json_text.h"
 #include "base/plumbing/json_reader.h"
+#include "node/broker/reconciliation/definitions_plan.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/config/formats/definition_files.h"
 #include "node/control/definitions/admin_definitions.h"
@@ -63,8 +64,9 @@ struct FollowedFiles {
 
 /// Gives nothing if the files are no longer at `version`, because they may then be half written.
 std::optional<Result<FollowedFiles>> read_followed_files(const std::string& path,
-                                                         const config::FilesVersion& version) {
-  auto files = config::read_definition_files(path);
+                                                         const config::FilesVersion& version,
+                                                         std::size_t most) {
+  auto files = config::read_definition_files(path, most);
   if (config::version_of_definition_files(path) != version) return std::nullopt;
   if (!files) return Result<FollowedFiles>(files.error());
   auto documents = std::make_shared<std::vector<broker::DefinitionsDocument>>();
@@ -97,13 +99,17 @@ class DefinitionsFollower::Watch : public std::enable_shared_from_this<Watch> {
 
  private:
   static constexpr Millis kLookMs = 1'000, kRetryMaxMs = 15'000;
+  /// A file may be absent for a while during a checkout or a copy.
+  static constexpr Millis kRemovalWaitMs = 30'000;
 
   /// The progress under one run of the app.
   struct Round {
     std::weak_ptr<const void> app;
     bool is_busy{false};
     std::optional<config::FilesVersion> first, seen, applied;
-    Millis retry_at{0};
+    Millis retry_at{0}, removals_at{0};
+    bool may_remove{false};    ///< the last look has found `seen` unchanged for long enough
+    bool has_deferred{false};  ///< `seen` is applied, apart from its removals
     int failures{0};
   };
 
@@ -141,15 +147,19 @@ class DefinitionsFollower::Watch : public std::enable_shared_from_this<Watch> {
     if (std::exchange(round_->seen, version) != version) {
       round_->failures = 0;
       round_->retry_at = 0;
+      round_->removals_at = node_.loop().steady_ms() + kRemovalWaitMs;
+      round_->has_deferred = false;
       round_->applied.reset();
       round_->is_busy = false;
     } else if (round_->applied == version || node_.loop().steady_ms() < round_->retry_at) {
       round_->is_busy = false;
     } else {
-      reader_.run(
-          [path = path_, version, then = in_round([this](const auto& files) { take(files); })] {
-            return [then, files = read_followed_files(path, version)] { then(files); };
-          });
+      round_->may_remove = node_.loop().steady_ms() >= round_->removals_at;
+      const std::size_t most = broker::documents_bytes_max(node_.app()->broker().memory().budget());
+      reader_.run([path = path_, version, most,
+                   then = in_round([this](const auto& files) { take(files); })] {
+        return [then, files = read_followed_files(path, version, most)] { then(files); };
+      });
     }
   }
 
@@ -171,24 +181,37 @@ class DefinitionsFollower::Watch : public std::enable_shared_from_this<Watch> {
     return record == nullptr ? json::value() : parsed_json(record->value);
   }
 
-  /// A node that was down must not undo the newer files that the others have applied meanwhile.
+  /// A node that was down, or that has waited with its removals, must not undo the newer files that
+  /// the others have applied meanwhile.
   void apply(const FollowedFiles& files) {
     const json::value record = applied_record();
     const bool is_recorded = text_in(record, "digest") == files.digest;
-    if (files.version == round_->first && !is_recorded &&
+    if ((files.version == round_->first || round_->has_deferred) && !is_recorded &&
         files.version.changed_ms < integer_in(record, "changed_ms"))
       return fail(make_error(Errc::conflict,
                              "another node has applied newer ones; update this copy, or touch it"));
     const auto sink = std::make_shared<FollowerSink>(
         path_, in_round([this, files, is_recorded](const Result<json::value>& answer) {
           if (!answer) return fail(answer.error());
-          if (const std::int64_t steps = integer_in(*answer, "total"); steps != 0)
-            node_.log().info(LogArea::general, "the definitions of {} are applied: changes={}",
-                             path_, steps);
+          note_outcome(*answer);
           is_recorded ? succeed(files) : write_record(files);
         }));
-    apply_definitions(AdminCall{node_, node_.app(), arguments_, sink},
+    json::object arguments = arguments_;
+    arguments["defer_removals"] = !round_->may_remove;
+    apply_definitions(AdminCall{node_, node_.app(), std::move(arguments), sink},
                       [documents = files.documents] { return std::move(*documents); });
+  }
+
+  void note_outcome(const json::value& answer) {
+    const std::int64_t deferred = integer_in(answer, "deferred");
+    round_->has_deferred = deferred != 0;
+    if (const std::int64_t steps = integer_in(answer, "total") - deferred; steps != 0)
+      node_.log().info(LogArea::general, "the definitions of {} are applied: changes={}", path_,
+                       steps);
+    if (round_->has_deferred)
+      node_.log().info(LogArea::general,
+                       "the prune waits until {} has been unchanged for {} seconds: removals={}",
+                       path_, kRemovalWaitMs / 1000, deferred);
   }
 
   void write_record(const FollowedFiles& files) {
@@ -201,7 +224,10 @@ class DefinitionsFollower::Watch : public std::enable_shared_from_this<Watch> {
   }
 
   void succeed(const FollowedFiles& files) {
-    round_->applied = files.version;
+    if (round_->has_deferred)
+      round_->retry_at = round_->removals_at;
+    else
+      round_->applied = files.version;
     round_->is_busy = false;
     node_.warnings->set_definitions_fault({});
   }
