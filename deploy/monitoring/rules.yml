@@ -83,6 +83,10 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} differs from another node in a setting"}
+      - alert: DefinitionsNotApplied
+        expr: warren_node_warnings{kind="definitions_not_applied"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot apply its definitions"}
       - alert: StoreKept
         expr: warren_node_warnings{kind="store_kept"} > 0
         labels: {severity: warning}
