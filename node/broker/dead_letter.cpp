@@ -155,7 +155,7 @@ void append_new_death(std::string& out, const DyingMessage& dying,
   append_edited(out, {}, fields);
 }
 
-/// The entries of x-death. That of this queue and reason comes first, counted up or new (DLX-02).
+/// The entries of x-death. That of this queue and reason comes first, counted up or new.
 std::string record_death(const std::vector<EarlierDeath>& earlier, const DyingMessage& dying,
                          std::span<const std::string_view> copy_keys, const amqp::PropertiesScan& scan) {
   const auto same = std::ranges::find_if(earlier, [&](const EarlierDeath& death) {
@@ -186,7 +186,7 @@ std::string record_death(const std::vector<EarlierDeath>& earlier, const DyingMe
 
 using HeaderEdits = boost::container::static_vector<PairEdit, 9>;
 
-/// x-last-death-* each time, x-first-death-* once (DLX-03, DLX-04).
+/// x-last-death-* each time, x-first-death-* once.
 HeaderEdits header_edits(const DyingMessage& dying, std::string_view deaths, bool is_first) {
   const std::string_view reason = death_reason_name(dying.reason);
   HeaderEdits edits;

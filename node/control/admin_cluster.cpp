@@ -110,7 +110,7 @@ void node_brief(AdminCall& call) {
 
 // ---- cluster_status --------------------------------------------------------------------------------------
 
-/// Gathers the members' answers; those that gave none are shown as not running (D9).
+/// Gathers the members' answers; those that gave none are shown as not running.
 class StatusReport {
  public:
   StatusReport(Node& node) : node_(node), members_(node.cluster().members()) {
@@ -121,7 +121,7 @@ class StatusReport {
 
   void add(const std::string& name, const membership::NodeBrief& brief) {
     if (!brief.running) return;
-    // Another node under the name of a member is not that member (a wiped one, CLU-11).
+    // Another node under the name of a member is not that member (a wiped one).
     const auto member = std::find_if(members_.begin(), members_.end(), [&](const auto& m) { return m.name == name; });
     if (member == members_.end() || (!member->node_id.empty() && membership::to_hex(member->node_id) != brief.node_id))
       return missed(name, "another node runs under this name");

@@ -1,4 +1,4 @@
-// Feature flags: listing them, and switching them on when every member knows them (CLU-25).
+// Feature flags: listing them, and switching them on when every member knows them.
 
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"

@@ -204,7 +204,7 @@ Result<void> Node::prepare() {
   return {};
 }
 
-/// Who this node is and where it belongs (architecture §3): read, or made with the data directory.
+/// Who this node is and where it belongs: read, or made with the data directory.
 Result<void> Node::load_identity() {
   // A tool holds it for moments only.
   auto lock = membership::StateLock::take(settings_.data_dir);

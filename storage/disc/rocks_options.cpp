@@ -102,7 +102,7 @@ rocksdb::DBOptions database_options(const DiscOptions& options, bool fresh) {
   out.create_if_missing = fresh;
   out.create_missing_column_families = fresh;
 
-  // Recovery. The default mode drops acknowledged batches without a word (reliability E.3).
+  // Recovery. The default mode drops acknowledged batches without a word.
   out.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   out.avoid_flush_during_recovery = true;
   out.avoid_flush_during_shutdown = true;

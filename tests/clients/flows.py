@@ -197,7 +197,7 @@ class Shell:
 
 
 def queues_exchanges_bindings(shell):
-    """S14, with the notes' misspellings."""
+    """An operator's first commands, with common misspellings."""
     with connect(shell.one) as link:
         channel = link.channel()
         channel.queue_declare("task_queue", durable=True)
@@ -223,7 +223,6 @@ def queues_exchanges_bindings(shell):
 
 
 def users(shell):
-    """S16."""
     shell.shows("rabbitmqctl list_users", r"^Listing users \.\.\.$", r"^user\ttags$",
                 r"^guest\t\[administrator\]$")
     shell.shows("rabbitmqctl add_user kevin kevin", r'^Adding user "kevin" \.\.\.$')
@@ -240,7 +239,7 @@ def users(shell):
 
 
 def application(shell):
-    """S19 on one host: the application stops and starts, clients are told, nothing durable goes."""
+    """On one host, the application stops and starts, clients are told, nothing durable goes."""
     shell.shows("rabbitmqctl status", r"^Runtime$", r"RabbitMQ version: 3\.10", r"^Listeners$")
     shell.shows("rabbitmqctl cluster_status", r"^Basics$", r"^Disk Nodes$",
                 rf"^{shell.one.name}$", r"^Running Nodes$")
@@ -266,7 +265,7 @@ def application(shell):
 
 
 def stop_and_detached(shell):
-    """S19: `stop`, then a start that leaves the shell at once."""
+    """`stop`, then a start that leaves the shell at once."""
     one = shell.one
     shell.shows("rabbitmqctl stop", r"Stopping and halting node " + one.name)
     one.process.wait(30)
@@ -283,7 +282,7 @@ def stop_and_detached(shell):
 
 
 def notes_page(suite):
-    """The commands of the notes page on one node, typed as they stand."""
+    """An operator's first commands on one node, typed into a shell."""
     cases = Cases()
     shell = Shell(suite.node("notes").start())
     for function in (queues_exchanges_bindings, users, application, stop_and_detached):

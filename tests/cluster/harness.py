@@ -1,7 +1,7 @@
 """The cluster suite's vocabulary: tests, the bed of hosts each of them gets, waiting, checks.
 
-A test is a function `test_<ROW>_<what>(bed)` marked with @case; the row id of features.md is part of
-its name. Its hosts are made for it and end with it, whatever happens.
+A test is a function `test_<what>(bed)` marked with @case; README.md explains the prefixes of older
+names. Its hosts are made for it and end with it, whatever happens.
 """
 
 import contextlib

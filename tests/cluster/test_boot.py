@@ -1,4 +1,4 @@
-"""Starting: any order, full power loss, discovery (CLU-14, CLU-21, CLU-22).
+"""Starting: any order, full power loss, discovery.
 
 """
 

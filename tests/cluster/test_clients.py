@@ -1,4 +1,4 @@
-"""Clients see one broker, whichever node they are on (CLU-15, CLU-19), also while one is dead.
+"""Clients see one broker, whichever node they are on, also while one is dead.
 
 """
 

@@ -1,4 +1,4 @@
-"""A real client that knows several hosts, beside Pika: the Go client goes to the next one (CLU-19, C.3)."""
+"""A real client that knows several hosts, beside Pika: the Go client goes to the next one."""
 
 import fcntl
 import os

@@ -1,4 +1,4 @@
-"""Faults under confirmed publishing: nothing confirmed is lost, nobody has to lend a hand (CLU-16, CLU-17).
+"""Faults under confirmed publishing: nothing confirmed is lost, nobody has to lend a hand.
 
 Every node has a client that publishes to a durable queue on every node; while they do, nodes are
 killed and stopped and the network is cut. Afterwards every node runs, all see the same cluster, and
@@ -225,7 +225,7 @@ def test_C3_loss_and_delay(bed):
 
 @case(alone=True, weight=8, oracle=False, table={"kill": 2.0, "cut": 5.0, "pause": 5.0}, long=True)
 def test_CLU_17_how_soon_a_dead_node_is_seen(bed, goal):
-    """RabbitMQ needs 60 s for a silent node; the goals of reliability.md D with room for this machine."""
+    """RabbitMQ needs 60 s for a silent node; these bounds leave room for a slow machine."""
     how = {2.0: "kill"}.get(goal) or ("cut" if "[cut]" in bed.test.name else "pause")
     {"kill": bed["n3"].kill, "cut": lambda: bed.cut("n3"), "pause": bed["n3"].pause}[how]()
     with bed.in_time(goal, f"noticing the {how}"):

@@ -1,4 +1,4 @@
-"""Hosts and single nodes on them: names, cookie, ports, start and stop (S17 to S19 up to the join)."""
+"""Hosts and single nodes on them: names, cookie, ports, start and stop."""
 
 import os
 import re
@@ -14,7 +14,7 @@ ALONE = {"joined": False}
 
 @case(2, names=("centos7", "centos72"), start=False, **ALONE)
 def test_S17_hosts_know_each_other_by_name(bed):
-    """The set-up of the notes' first two steps is what deploy/cluster makes."""
+    """deploy/cluster makes the set-up with which an operator would begin."""
     for mine, other in (("centos7", "centos72"), ("centos72", "centos7")):
         eq(bed.shell(mine, "hostname").strip(), mine)
         eq(bed.shell(mine, "cat /etc/hostname").strip(), mine)
@@ -102,7 +102,7 @@ def test_CLU_01_another_hosts_node_by_n(bed):
 
 @case(2, start=False, oracle=False, **ALONE)
 def test_CLU_01_two_nodes_on_one_host(bed):
-    """S3: by name and port, each with its own data; ctl finds each, also from the other host."""
+    """Nodes differ by name and port, each with its own data; ctl finds each, also from the other host."""
     bed.start("n1", "n2")
     second = {"RABBITMQ_NODENAME": "hare@n1", "RABBITMQ_NODE_PORT": "5673"}
     bed["n1"].spawn("rabbitmq-server", env=second)
@@ -137,7 +137,7 @@ def test_CLU_02_cookie_is_made_at_the_first_start(bed):
 
 
 def change_cookie(host, text, mode=0o400):
-    """As the notes do it: widen the mode, change the file, narrow it again."""
+    """As an operator does it: widen the mode, change the file, narrow it again."""
     host.cookie.chmod(0o600)
     host.cookie.write_text(text)
     host.cookie.chmod(mode)
@@ -145,7 +145,7 @@ def change_cookie(host, text, mode=0o400):
 
 @case(2, **ALONE)
 def test_CLU_02_copying_the_cookie(bed):
-    """S18: different secrets part two hosts, copying the file over joins them; both sides say why."""
+    """Different secrets part two hosts, copying the file over joins them; both sides say why."""
     change_cookie(bed["n1"], "QUITEANOTHERSECRET0000")
     refused = bed.ctl("n1", "-n", "rabbit@n2", "status", code=69)
     shows(refused.stderr, "rabbit@n2", "(?i)cookie")

@@ -1,4 +1,4 @@
-"""The management API is of the cluster, whichever node is asked (OBS-03), and never waits for dead or hung nodes (D9)."""
+"""The management API is of the cluster, whichever node is asked, and never waits for dead or hung nodes."""
 
 import base64
 import http.client
@@ -13,7 +13,7 @@ from traffic import PERSISTENT
 
 ALL = ("n1", "n2", "n3")
 PLUGIN = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_management"}
-IN_TIME = 1.0  # seconds, D9
+IN_TIME = 1.0  # seconds
 
 
 class Answer:

@@ -1,4 +1,4 @@
-"""What stays when names and secrets change, and what waits for nobody: D3, D9, D12."""
+"""Nodes keep their identity when names and secrets change, and commands wait for no silent node."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""Who is in the cluster: join, leave, forget, node types (CLU-05 to CLU-11) and what is refused (2.8).
+"""Who is in the cluster: join, leave, forget, node types and what is refused.
 
 Exit codes and words are what RabbitMQ 3.10.8 answered to the same lines.
 """
@@ -94,7 +94,7 @@ def test_CLU_05_three_join_through_any_member(bed):
 
 @case(2, oracle=False)
 def test_CLU_05_how_many_losses_are_survived_is_shown(bed):
-    """Two disc nodes survive none, and the status says so (architecture, section 5)."""
+    """Two disc nodes survive none, and the status says so."""
     shows(bed.ctl("n1", "cluster_status").stdout, r"(?i)Fault tolerance.*")
 
 

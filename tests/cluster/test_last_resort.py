@@ -1,4 +1,4 @@
-"""The majority is gone for good: force_boot and forget_cluster_node --offline (CLU-10, CLU-14, C.3).
+"""The majority is gone for good: force_boot and forget_cluster_node --offline.
 
 Never by itself and never twice: a node goes on alone only when it is told to, and those it left
 behind are refused instead of making a second history.

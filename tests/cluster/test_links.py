@@ -1,4 +1,4 @@
-"""Slow cables and commands at a change of role: CLU-28, CLU-29."""
+"""Slow cables and commands at a change of role."""
 
 import contextlib
 import pathlib

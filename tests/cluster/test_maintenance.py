@@ -1,4 +1,4 @@
-"""Planned stops: maintenance mode, and whether a node may go (CLU-23, CLU-24)."""
+"""Planned stops: maintenance mode, and whether a node may go."""
 
 import contextlib
 import time
@@ -47,7 +47,7 @@ def test_CLU_23_drain_and_revive(bed):
 
 @case(count=1, oracle=False)
 def test_CLU_23_clients_leave_evenly(bed):
-    """--spread: not all at once, and in the end all (D10); a stop of the app forgets maintenance."""
+    """--spread: not all at once, and in the end all; a stop of the app forgets maintenance."""
     links = [bed.connect("n1") for _ in range(8)]
 
     def alive():

@@ -1,4 +1,4 @@
-"""The page of notes, typed as it stands on two hosts (S17 to S20)."""
+"""An operator's commands that join two hosts by hand, with their exact output."""
 
 import re
 
@@ -26,7 +26,7 @@ def begins(text, wanted):
 
 
 def steps_of_the_notes(bed):
-    """From the third step to the last, in the notes' order and words."""
+    """The commands succeed in the order in which an operator types them."""
     a, b = HOSTS
     notes_up_to_the_join(bed, a, b)
     shows(bed.shell(b, "rabbitmqctl stop_app"), r"^Stopping rabbit application on node rabbit@centos72 \.\.\.$")
@@ -49,7 +49,7 @@ def test_S19_the_notes_typed_on_two_hosts(bed):
 
 @case(names=HOSTS, ram=("centos72",), oracle=False)
 def test_S20_the_term_is_exactly_the_notes(bed):
-    """Each host prints what the notes show on it: the asked node stands last among the running."""
+    """Each host prints its own view: the asked node stands last among the running."""
     begins(bed.shell("centos72", "rabbitmqctl cluster_status --formatter erlang"), ON_CENTOS72)
     begins(bed.shell("centos7", "rabbitmqctl cluster_status --formatter erlang"), ON_CENTOS7)
     legacy = bed.shell("centos7", "rabbitmqctl --legacy-output cluster_status")
@@ -65,7 +65,7 @@ def test_S20_from_the_other_host_by_n(bed):
 
 @case(names=HOSTS, ram=("centos72",))
 def test_S14_lists_are_the_same_on_both(bed):
-    """S14 and S16 across hosts: what one host declares, both list."""
+    """Both hosts list what one of them declares."""
     channel = bed.channel("centos72")
     channel.queue_declare("hello", durable=True)
     channel.exchange_declare("logs", "fanout")

@@ -1,4 +1,4 @@
-"""TLS between nodes and from the tools to nodes (CLU-27)."""
+"""TLS between nodes and from the tools to nodes."""
 
 import functools
 import pathlib

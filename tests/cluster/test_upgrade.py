@@ -1,4 +1,4 @@
-"""Feature flags and releases side by side: CLU-25, CLU-26.
+"""Feature flags and releases side by side.
 
 0.9.0 and 0.10.0 are the same program that says it is a later release (tests/cluster/next): it knows two more
 feature flags, `written_anew` (stable) and `on_trial` (experimental); 0.10.0 no longer speaks with this one. 0.0.9 speaks

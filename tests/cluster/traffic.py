@@ -1,7 +1,7 @@
 """Publishers and consumers that live through faults, and the ledger of what was confirmed.
 
 Every body is used once: `NAME NUMBER`. What was confirmed must be in the queue, once and in order;
-what was not may be there or not (I1 and I3 of reliability.md).
+what was not may be there or not (docs/start/guarantees.md).
 """
 
 import contextlib

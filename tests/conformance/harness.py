@@ -1,6 +1,6 @@
 """The conformance suite's test vocabulary: registration, the per-test environment, checks.
 
-A test is a function `test_<ROW>_<what>(env)`; the row id of features.md is part of its name.
+A test is a function `test_<what>(env)`; README.md explains the prefixes of older names.
 Tests on node "main" run side by side and use fresh names; all other node names are groups that
 run one after the other on a node of their own (see nodes.py).
 """

@@ -1,4 +1,4 @@
-"""ACC: users, permissions, virtual hosts, limits (features.md 1.9)."""
+"""Users, permissions, virtual hosts, limits."""
 
 import base64
 import hashlib
@@ -10,7 +10,7 @@ from harness import (ChannelClosed, ConnectionClosed, Skip, case, closes_channel
                      closes_connection, count, eq, has, match, until, until_count)
 
 
-# -- ACC-01, CON-08: the default user --------------------------------------------------------------
+# -- the default user ------------------------------------------------------------------------------
 
 @case(node="own")
 def test_ACC_01_default_user_of_a_fresh_node(env):
@@ -78,7 +78,7 @@ def test_CON_08_loopback_users_none(env):
     node.stop()
 
 
-# -- ACC-02: commands and their exit codes -----------------------------------------------------------
+# -- commands and their exit codes -----------------------------------------------------------------
 
 @case()
 def test_ACC_02_life_of_a_user(env):
@@ -196,7 +196,7 @@ def test_QUE_30_words_of_delete_queue(env):
     has(env.ctl("delete_queue", full, "--if-empty", check=False).err, "Queue is not empty")
 
 
-# -- ACC-03..06: tags and permissions ----------------------------------------------------------------
+# -- tags and permissions --------------------------------------------------------------------------
 
 HTTP = {"/api/whoami": "management", "/api/overview": "management", "/api/queues": "management",
         "/api/nodes": "monitoring", "/api/users": "administrator",
@@ -310,7 +310,7 @@ def test_ACC_06_403_text_names_the_permission(env, arg):
         arg[1](ch)
 
 
-# -- ACC-07, 08: topic permissions, cache ------------------------------------------------------------
+# -- topic permissions, cache ----------------------------------------------------------------------
 
 @case()
 def test_ACC_07_topic_permissions(env):
@@ -358,7 +358,7 @@ def test_ACC_08_clearing_permissions_closes_nothing(env):
         env.conn(user=u, password="pw")
 
 
-# -- ACC-09, 10: passwords ---------------------------------------------------------------------------
+# -- passwords -------------------------------------------------------------------------------------
 
 HASHES = {"sha256": ("rabbit_password_hashing_sha256", hashlib.sha256),
           "sha512": ("rabbit_password_hashing_sha512", hashlib.sha512),
@@ -402,7 +402,7 @@ def test_ACC_10_min_password_length(env):
     assert env.ctl("change_password", u, "abc", check=False).rc != 0
 
 
-# -- ACC-13..15: limits and virtual hosts ------------------------------------------------------------
+# -- limits and virtual hosts ----------------------------------------------------------------------
 
 @case()
 def test_ACC_13_user_max_channels(env):

@@ -1,4 +1,4 @@
-"""CNS: consuming, acknowledging, prefetch (features.md 1.5)."""
+"""Consuming, acknowledging, prefetch."""
 
 import collections
 
@@ -20,7 +20,7 @@ def _queue(env, ch, args=None, messages=0, **flags):
     return q
 
 
-# -- CNS-01..06: subscribing ---------------------------------------------------------------------
+# -- subscribing ---------------------------------------------------------------------------------
 
 @case()
 def test_CNS_01_empty_tag_and_order_of_answers(env):
@@ -167,7 +167,7 @@ def test_CNS_06_invalid_priority(env, value):
         ch.consume(q, arguments={"x-priority": value})
 
 
-# -- CNS-07..10: prefetch ------------------------------------------------------------------------
+# -- prefetch ------------------------------------------------------------------------------------
 
 @case(table=BOTH)
 def test_CNS_07_qos_applies_to_consumers_started_after(env, args):
@@ -337,7 +337,7 @@ def test_CNS_10_default_consumer_prefetch(env):
     ch.nothing()
 
 
-# -- CNS-11, 12: getting messages ----------------------------------------------------------------
+# -- getting messages ----------------------------------------------------------------------------
 
 @case(table=BOTH)
 def test_CNS_11_deliver_fields(env, args):
@@ -392,7 +392,7 @@ def test_CNS_12_get_missing(env):
         env.ch().get(env.name())
 
 
-# -- CNS-13..16: acknowledging -------------------------------------------------------------------
+# -- acknowledging -------------------------------------------------------------------------------
 
 @case(table={"never-delivered": (lambda ch: ch.ack(5), (60, 80), 5),
              "repeated": (lambda ch: (ch.ack(1), ch.ack(1)), (60, 80), 1),
@@ -560,7 +560,7 @@ def test_CNS_16_requeue_false(env, arg):
         ch.dies()
 
 
-# -- CNS-17..19: redelivery ----------------------------------------------------------------------
+# -- redelivery ----------------------------------------------------------------------------------
 
 WAYS = {"reject": lambda ch, t: ch.reject(t), "nack": lambda ch, t: ch.nack(t),
         "recover": lambda ch, t: ch.call("basic.recover", requeue=True),
@@ -611,7 +611,7 @@ def test_CNS_18_delivery_count_header_of_a_get(env):
         ch.ack(m.delivery_tag)
 
 
-# -- CNS-20..22: the end of a consumer -----------------------------------------------------------
+# -- the end of a consumer -----------------------------------------------------------------------
 
 @case(table=BOTH)
 def test_CNS_20_cancel_on_queue_deletion(env, args):
@@ -678,7 +678,7 @@ def test_QUE_28_consumer_timeout_of_a_queue(env):
     until_count(env.ch(), q, 1)
 
 
-# -- CNS-25: listing -----------------------------------------------------------------------------
+# -- listing -------------------------------------------------------------------------------------
 
 @case(table=BOTH)
 def test_CNS_25_activity_status(env, args):

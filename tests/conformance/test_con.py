@@ -1,4 +1,4 @@
-"""CON: connection, handshake, frames, errors (features.md 1.1)."""
+"""Connection, handshake, frames, errors."""
 
 import random
 import re
@@ -12,7 +12,7 @@ from harness import *  # noqa: F403
 from harness import case, closes_connection, eq, has, until
 
 
-# -- CON-01, 02: the first eight bytes -----------------------------------------------------------
+# -- the first eight bytes -----------------------------------------------------------------------
 
 @case(table={"minor-0": b"AMQP\x00\x00\x09\x00", "0-10": b"AMQP\x01\x01\x00\x0a",
              "sasl-1-1": b"AMQP\x03\x01\x01\x00", "tls": b"AMQP\x02\x01\x00\x00",
@@ -46,7 +46,7 @@ def test_CON_02_foreign_protocol_is_logged(env, arg):
     until(lambda: re.search(want, env.node.log_text()[seen:]), f"log line matching {want}")
 
 
-# -- CON-03..05: connection.start ----------------------------------------------------------------
+# -- connection.start ----------------------------------------------------------------------------
 
 @case()
 def test_CON_03_connection_start(env):
@@ -102,7 +102,7 @@ def test_CON_06_unknown_mechanism_waits_then_drops(env):
     assert waited > 2.5, waited
 
 
-# -- CON-07..09: login and tune ------------------------------------------------------------------
+# -- login and tune ------------------------------------------------------------------------------
 
 @case(table={"wrong-password": ("guest", "wrong"), "no-such-user": ("nobody", "x"),
              "empty-password": ("guest", "")})
@@ -173,7 +173,7 @@ def test_CON_11_start_ok_just_below_the_limit(env):
     env.conn(properties={"padding": "x" * 3500}).channel().sync()
 
 
-# -- CON-12..14: time ----------------------------------------------------------------------------
+# -- time ----------------------------------------------------------------------------------------
 
 @case(node="short", table={"silent": 0, "after-header": 1, "after-start-ok": 2, "after-tune-ok": 3})
 def test_CON_12_handshake_timeout(env, steps):
@@ -218,7 +218,7 @@ def test_CON_14_any_traffic_counts(env):
     ch.close()
 
 
-# -- CON-15, 16, 18: open and limits -------------------------------------------------------------
+# -- open and limits -----------------------------------------------------------------------------
 
 @case()
 def test_CON_15_unknown_vhost(env):
@@ -330,7 +330,7 @@ def test_CON_18_channel_max_setting(env):
         conn.channel(21)
 
 
-# -- CON-19..22, 25: wrong frames ----------------------------------------------------------------
+# -- wrong frames --------------------------------------------------------------------------------
 
 @case(table={"end-octet": (METHOD, b"\x00\x14\x00\x0a\x00", b"\xcd"),
              "unknown-type": (9, b"", b"\xce"), "type-0": (0, b"x", b"\xce"),
@@ -548,7 +548,7 @@ def test_CON_25_mutated_frames_hurt_nobody_else(env, seed):
     env.ch().sync()
 
 
-# -- CON-29, 31, 33, 34: life of a connection ----------------------------------------------------
+# -- life of a connection ------------------------------------------------------------------------
 
 def _row_of(env, conn, *columns):
     here, there = conn.sock.getsockname(), conn.sock.getpeername()

@@ -1,4 +1,4 @@
-"""CON-23, 24, 26: what connections carry: field tables, contents, the texts of errors (features.md 1.1)."""
+"""The data that connections carry: field tables, contents, the texts of errors."""
 
 import hashlib
 import os
@@ -12,7 +12,7 @@ from harness import case, closes_channel, closes_connection, eq
 from test_con import _frames
 
 
-# -- CON-23, 24: tables and content --------------------------------------------------------------
+# -- tables and content --------------------------------------------------------------------------
 
 ALL_TAGS = [("S", Typed("S", "text")), ("empty", Typed("S", "")), ("I", Typed("I", -5)),
             ("i", Typed("i", 4000000000)), ("D", Typed("D", (2, 314))), ("T", Typed("T", 1700000000)),
@@ -110,7 +110,7 @@ def test_CON_24_interleaved_channels(env):
     eq((a.get(qa, no_ack=True).body, a.get(qb, no_ack=True).body), (b"aaaa", b"bb"))
 
 
-# -- CON-26: reply texts -------------------------------------------------------------------------
+# -- reply texts ---------------------------------------------------------------------------------
 
 def _e404(ch, n):
     ch.declare(n, passive=True)

@@ -1,4 +1,4 @@
-"""OBS-10: what rabbitmq-diagnostics says of one node, its host, its TLS, its log and its events."""
+"""The output of rabbitmq-diagnostics about one node, its host, its TLS, its log and its events."""
 
 import contextlib
 import json

@@ -1,4 +1,4 @@
-"""DLX: dead letters (features.md 1.6)."""
+"""Dead letters."""
 
 import collections
 import re
@@ -236,7 +236,7 @@ def test_DLX_07_target_missing(env, missing):
 @case(oracle=False, reason="3.10.8 tries again when routes change or after minutes, and only with a stream-era flag",
       table={"quorum": {"x-queue-type": "quorum", "x-overflow": "reject-publish"}, "classic": {}})
 def test_DLX_07_target_missing_at_least_once(env, kind):
-    """QUE-21: kept until a queue has it, and not delivered to anybody else meanwhile."""
+    """A dead letter is kept until a queue has it, and not delivered to anybody else meanwhile."""
     ch, x, q = env.ch(), env.name("x"), env.name()
     ch.declare(q, durable=True, arguments={
         **kind, "x-dead-letter-exchange": x, "x-dead-letter-strategy": "at-least-once"})

@@ -1,4 +1,4 @@
-"""EXC: exchanges, bindings, routing (features.md 1.3)."""
+"""Exchanges, bindings, routing."""
 
 import collections
 
@@ -12,7 +12,7 @@ def _reopen(env, ch):
     return ch.conn.channel(max(ch.conn.channels) + 1)
 
 
-# -- EXC-01..07: life of an exchange -------------------------------------------------------------
+# -- life of an exchange -------------------------------------------------------------------------
 
 @case()
 def test_EXC_01_predeclared(env):
@@ -139,7 +139,7 @@ def test_EXC_07_auto_delete_after_last_binding_as_source(env):
         ch.exchange(x, "fanout", passive=True)
 
 
-# -- EXC-08, 09: exchanges among themselves ------------------------------------------------------
+# -- exchanges among themselves ------------------------------------------------------------------
 
 @case()
 def test_EXC_08_alternate_exchange_chain(env):
@@ -254,7 +254,7 @@ def test_EXC_09_key_of_the_inner_binding_decides(env):
     ch.xdelete(x + "d")
 
 
-# -- EXC-10..12: routing -------------------------------------------------------------------------
+# -- routing -------------------------------------------------------------------------------------
 
 KEYS = ["", "a", "b", "a.b", "a.b.c", "a.a", ".", "a.", ".a", "a..b", "..", "a.b.c.d", "lazy.x.rabbit",
         "quick.orange.rabbit", "*", "#", "a.*", "A.B", "a.b.", "x.a", "x.y.a", "x.a.y", "ключ.b"]
@@ -425,7 +425,7 @@ def test_EXC_12_direct_matches_bytes(env):
     eq({k: bodies(drain(ch, q)) for k, q in got.items()}, {k: ["=" + k] for k in keys})
 
 
-# -- EXC-13: consistent hash ---------------------------------------------------------------------
+# -- consistent hash -----------------------------------------------------------------------------
 
 @case()
 def test_EXC_13_consistent_hash_by_weight(env):
@@ -492,7 +492,7 @@ def test_EXC_13_unknown_property(env):
                           arguments={"hash-property": "app_id"})
 
 
-# -- EXC-18, 19: exchanges that the broker feeds ---------------------------------------------------
+# -- exchanges that the broker feeds ---------------------------------------------------------------
 
 def _backlog(ch, queue):
     """Yields the events that are queued already, however many the other tests on the node caused."""
@@ -613,7 +613,7 @@ def test_EXC_19_log_exchange(env):
     assert m.body
 
 
-# -- EXC-20..22: bindings ------------------------------------------------------------------------
+# -- bindings ------------------------------------------------------------------------------------
 
 @case()
 def test_EXC_20_identity(env):

@@ -1,4 +1,4 @@
-"""OBS and OTH-05: what operators see, and plugins (features.md 1.12, 1.14)."""
+"""The views of operators, and plugins."""
 
 import fcntl
 import json
@@ -8,7 +8,7 @@ from harness import case, closes_channel, count, eq, has, match, until, until_co
 from remote_queues import LOCAL
 
 
-# -- OBS-01, 06..08: what operators see --------------------------------------------------------------
+# -- what operators see ----------------------------------------------------------------------------
 
 @case()
 def test_OBS_01_list_queues_table(env):
@@ -301,7 +301,7 @@ def test_OBS_07_channel_errors_are_logged(env):
     until(lambda: "channel 1: NOT_FOUND - no queue 'nowhere'" in env.node.log_text()[seen:], "its line")
 
 
-# -- OTH-05: plugins ---------------------------------------------------------------------------------
+# -- plugins ---------------------------------------------------------------------------------------
 
 @case(node="own")
 def test_OTH_05_plugins(env):
@@ -361,7 +361,7 @@ def _status(node, path):
         return None
 
 
-# -- CON-02: what a probe of the port leaves in the log ----------------------------------------------
+# -- what a probe of the port leaves in the log ----------------------------------------------------
 
 @case()
 def test_CON_02_silent_probe_is_not_logged(env):

@@ -1,4 +1,4 @@
-"""POL: policies, definitions, parameters (features.md 1.10)."""
+"""Policies, definitions, parameters."""
 
 import json
 import time
@@ -34,7 +34,7 @@ def _shown(env, v, q):
     return env.queue_row(q, "policy", "operator_policy", "effective_policy_definition", vhost=v)
 
 
-# -- POL-01..04: which policy, which value -----------------------------------------------------------
+# -- which policy, which value ---------------------------------------------------------------------
 
 @case()
 def test_POL_01_highest_priority_applies_alone(env):
@@ -225,7 +225,7 @@ def test_POL_04_overflow_argument_wins_on_classic(env):
     eq([ch.publish_confirmed("", q) for _ in range(2)], ["ack", "nack"])
 
 
-# -- POL-05: validation ------------------------------------------------------------------------------
+# -- validation ------------------------------------------------------------------------------------
 
 BAD = {"unknown-key": {"bogus": 1}, "negative": {"max-length": -1}, "text-for-number": {"message-ttl": "x"},
        "expires-0": {"expires": 0}, "bad-overflow": {"overflow": "explode"}, "not-an-object": [1],
@@ -257,7 +257,7 @@ def test_POL_05_rejected_by_http(env, definition):
     eq(status, 500 if env.oracle and definition == [1] else 400, str(answer))
 
 
-# -- POL-06..09: definitions -------------------------------------------------------------------------
+# -- definitions -----------------------------------------------------------------------------------
 
 @case()
 def test_POL_06_effective_policy_definition(env):
@@ -474,7 +474,7 @@ def test_POL_07_import_skip_if_unchanged(env):
         eq(env.ctl("authenticate_user", user, "new", check=False).rc == 0, kept, str(options))
 
 
-# -- POL-10: runtime parameters ----------------------------------------------------------------------
+# -- runtime parameters ----------------------------------------------------------------------------
 
 @case()
 def test_POL_10_unknown_component(env):

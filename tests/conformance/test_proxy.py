@@ -1,4 +1,4 @@
-"""CON-36: connections behind a load balancer that speaks the PROXY protocol."""
+"""Connections behind a load balancer that speaks the PROXY protocol."""
 
 import socket
 import ssl

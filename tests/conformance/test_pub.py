@@ -1,4 +1,4 @@
-"""PUB: publishing, confirms, transactions (features.md 1.2)."""
+"""Publishing, confirms, transactions."""
 
 import contextlib
 import threading
@@ -10,7 +10,7 @@ from harness import (WaitTimeout, bodies, case, closes_channel, closes_connectio
                      eq, match, until, until_count)
 
 
-# -- PUB-01..03: confirms ------------------------------------------------------------------------
+# -- confirms ------------------------------------------------------------------------------------
 
 @case()
 def test_PUB_01_numbers_count_up_from_one(env):
@@ -181,7 +181,7 @@ def _drain_all(ch, q):
     return [first] + drain(ch, q)
 
 
-# -- PUB-04, 05: transactions --------------------------------------------------------------------
+# -- transactions --------------------------------------------------------------------------------
 
 @case()
 def test_PUB_04_publishes_wait_for_commit(env):
@@ -402,7 +402,7 @@ def test_D05_a_message_with_an_unknown_class_of_confirm(env, value):
         ch.dies()
 
 
-# -- PUB-06..10: where to ------------------------------------------------------------------------
+# -- destinations --------------------------------------------------------------------------------
 
 @case()
 def test_PUB_06_mandatory_is_returned_before_the_ack(env):
@@ -521,7 +521,7 @@ def test_PUB_10_topic_permission_on_routing_key(env):
     admin.xdelete(x)
 
 
-# -- PUB-11..16: what ----------------------------------------------------------------------------
+# -- contents ------------------------------------------------------------------------------------
 
 @case(node="short")
 def test_PUB_11_max_message_size(env):
@@ -640,7 +640,7 @@ def test_PUB_16_interceptors(env):
     node.stop()
 
 
-# -- PUB-17..20: the rest ------------------------------------------------------------------------
+# -- the rest ------------------------------------------------------------------------------------
 
 @case()
 def test_PUB_17_default_exchange_routes_by_queue_name(env):

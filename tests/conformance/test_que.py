@@ -1,4 +1,4 @@
-"""QUE: queues (features.md 1.4), on one node."""
+"""Queues, on one node."""
 
 from amqp_wire import Typed
 from harness import (ChannelClosed, bodies, case, closes_channel, closes_connection, count, drain,
@@ -29,7 +29,7 @@ def gone(env, q, vhost="/"):
         conn.shut()
 
 
-# -- QUE-01..04: declaring -----------------------------------------------------------------------
+# -- declaring -----------------------------------------------------------------------------------
 
 @case(table={"classic": {}, "quorum": QQ})
 def test_QUE_01_declare_ok_counts(env, args):
@@ -154,7 +154,7 @@ def test_QUE_04_passive_needs_no_permission_and_ignores_flags(env):
     admin.delete(q)
 
 
-# -- QUE-05..07: exclusive, auto-delete, transient -----------------------------------------------
+# -- exclusive, auto-delete, transient -----------------------------------------------------------
 
 @case(table={"passive": (lambda ch, q: ch.declare(q, passive=True), (50, 10)),
              "declare": (lambda ch, q: ch.declare(q), (50, 10)),
@@ -256,7 +256,7 @@ def test_QUE_07_transient_queue_is_allowed(env):
     ch.delete(q)
 
 
-# -- QUE-08..10: arguments -----------------------------------------------------------------------
+# -- arguments -----------------------------------------------------------------------------------
 
 @case(table={"durable": dict(durable=True), "auto_delete": dict(auto_delete=True)})
 def test_QUE_08_redeclare_other_property(env, change):
@@ -404,7 +404,7 @@ def test_QUE_10_default_of_the_vhost(env):
        [("c", "classic"), ("d", "quorum")])
 
 
-# -- QUE-18..20: single active consumer, dead-letter arguments --------------------------------------
+# -- single active consumer, dead-letter arguments -------------------------------------------------
 
 @case(table={"classic": {}, "quorum": QQ})
 def test_QUE_18_single_active_consumer(env, extra):
@@ -490,7 +490,7 @@ def test_QUE_20_default_is_the_original_keys(env):
     until_count(ch, cc, 1)
 
 
-# -- QUE-26, 27, 29: accepted and refused ----------------------------------------------------------
+# -- accepted and refused --------------------------------------------------------------------------
 
 @case()
 def test_QUE_26_max_in_memory_is_accepted(env):
@@ -528,7 +528,7 @@ def test_QUE_29_quorum_forbidden_properties(env, flags):
         env.ch().declare(env.name(), arguments=QQ, **flags)
 
 
-# -- QUE-30..35: delete, purge, limits, states -----------------------------------------------------
+# -- delete, purge, limits, states -----------------------------------------------------------------
 
 @case()
 def test_QUE_30_delete(env):
@@ -718,7 +718,7 @@ def test_QUE_35_pause_keeps_consumers(env):
     ch.delete(q)
 
 
-# -- QUE-36, 07: restart ---------------------------------------------------------------------------
+# -- restart ---------------------------------------------------------------------------------------
 
 @case(node="own", table={"clean": False, "kill-9": True})
 def test_QUE_36_restart(env, hard):

@@ -1,4 +1,4 @@
-"""RQ-13 and what a quorum queue with one member answers to the commands about its copies; D8: explain."""
+"""The answers of a quorum queue with one member to the commands about its copies, and to explain."""
 
 from harness import case, eq, has, until
 

@@ -1,4 +1,4 @@
-"""CON-05, CON-31, CON-32, ACC-11, ACC-12: which logins count, and those with OAuth 2.0 tokens."""
+"""The accepted kinds of login, including those with OAuth 2.0 tokens."""
 
 import time
 import urllib.error
@@ -115,7 +115,7 @@ def test_ACC_12_management_api_with_a_bearer_token(env):
     eq(_bearer(env, "/api/users", "guest"), 401)
 
 
-# -- CON-31, CON-32 ------------------------------------------------------------------------------
+# -- the end and the renewal of credentials --------------------------------------------------------
 
 @case(node="tokens", oracle=False, reason="3.10 has no timer for credentials (4.x does)")
 def test_CON_32_connection_is_closed_when_the_token_expires(env):

@@ -1,5 +1,4 @@
 // What damage to the write-ahead log does: an honest torn tail is cut, anything else is refused.
-// Source: reliability E.3, C.4 point 5.
 
 #include "tests/storage/disc_support.h"
 

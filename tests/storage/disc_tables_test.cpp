@@ -1,5 +1,5 @@
 // What damage to table files does: no row that was not written is ever read, whoever meets it is told, and the next
-// opening refuses the store, so that the node comes back as a new member. Source: reliability C.4 point 5.
+// opening refuses the store, so that the node comes back as a new member.
 
 #include "tests/storage/disc_support.h"
 

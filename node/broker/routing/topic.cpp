@@ -6,7 +6,7 @@ namespace warren::broker::routing {
 
 namespace {
 
-/// Calls use(word) for each word; "" has none, "." has two empty ones (EXC-10).
+/// Calls use(word) for each word; "" has none, "." has two empty ones.
 template <class Use>
 void each_word(std::string_view key, Use use) {
   if (key.empty()) return;

@@ -15,7 +15,7 @@ namespace {
 
 using NameTable = KeyTable<DestId>;
 
-/// The default exchange: a queue's name is its routing key (PUB-17).
+/// The default exchange: a queue's name is its routing key.
 class DefaultMatcher final : public Matcher {
  public:
   explicit DefaultMatcher(const NameTable& queues) : queues_(queues) {}

@@ -48,7 +48,7 @@ def run(program, *arguments):
 
 
 def work_queue():
-    """S6 to S8: the idle worker gets the next task, the killed worker's task goes to the other."""
+    """The idle worker gets the next task, the killed worker's task goes to the other."""
     first, first_log = begin("worker1", "worker.py")
     run("new_task.py", "long" + "." * 1000)  # It lasts until its worker is killed.
     wait_lines(first_log, lambda lines: len(lines) == 2)
@@ -63,7 +63,7 @@ def work_queue():
 
 
 def publish_subscribe():
-    """S9 and S10: both get all that is sent while they listen."""
+    """Both subscribers get all that is sent while they listen."""
     run("emit.py", "tutorial_logs", "fanout", "nobody listens")
     logs = [begin(f"fan{number}", "receive_logs.py", "tutorial_logs", "fanout", "")[1]
             for number in range(2)]
@@ -74,7 +74,7 @@ def publish_subscribe():
 
 
 def routing():
-    """S11: one queue with two bindings, one with one."""
+    """One queue has two bindings, and the other has one."""
     _, both = begin("direct2", "receive_logs.py", "tutorial_direct", "direct", "error", "info")
     _, one = begin("direct1", "receive_logs.py", "tutorial_direct", "direct", "error")
     run("emit.py", "tutorial_direct", "direct", "info", "debug", "error")
@@ -84,7 +84,6 @@ def routing():
 
 
 def topics():
-    """S12."""
     _, log = begin("topics", "receive_logs.py", "tutorial_topics", "topic", "*.critical", "kern.#")
     run("emit.py", "tutorial_topics", "topic", "kern.critical", "app.info", "app.critical", "kern",
         "kern.a.b")
@@ -93,7 +92,7 @@ def topics():
 
 
 def remote_procedure_call():
-    """S13, with a reply queue of its own."""
+    """The client has a reply queue of its own."""
     begin("rpc", "rpc_server.py")
     equal(run("rpc_client.py", "15"), "610\n", "fib(15)")
 

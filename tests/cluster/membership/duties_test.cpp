@@ -208,7 +208,7 @@ TEST(DutiesTest, WhoAloneVotesTakesTheNameBackFromWhomItDidNotBecome) {
   EXPECT_EQ(others.find_member(unborn.id), nullptr);
 }
 
-/// RQ-11: the copies that a queue was to have are lost, one after the other; the one that was about to go has its messages.
+/// The copies that a queue was to have are lost, one after the other; the one that was about to go has its messages.
 TEST(DutiesTest, AQueueKeepsACopyThatWasAboutToGo) {
   using metadata::ChangeReplica;
   auto catalogue = catalogue_of({member(1), member(2), member(3)});

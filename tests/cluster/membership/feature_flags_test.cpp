@@ -1,4 +1,4 @@
-// Feature flags: who may be a member of what, what may be switched on, and no way back (CLU-25, CLU-26).
+// Feature flags: who may be a member of what, what may be switched on, and no way back.
 
 #include "cluster/membership/feature_flags.h"
 

@@ -351,7 +351,7 @@ TEST_F(OperationsTest, CLU_08_ResetNeedsARunningMember) {
   world.run();
   ASSERT_TRUE(outcome);
   EXPECT_FALSE(two.disc.founded());
-  one.up = true;  // CLU-09: the peer still lists it
+  one.up = true;  // the peer still lists it
   EXPECT_EQ(names(one).size(), 2U);
   join(two, "rabbit@n1");
   EXPECT_EQ(identifier(), "inconsistent_cluster");

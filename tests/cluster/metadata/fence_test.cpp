@@ -1,4 +1,4 @@
-// The fence: who is waited for, and who is not (CLU-19).
+// The fence: who is waited for, and who is not.
 
 #include "base/prng.h"
 #include "cluster/metadata/fence.h"

@@ -1,4 +1,4 @@
-// Dead-lettering (DLX rows, PUB-14, PUB-15). Field names, types and their order inside a new
+// Dead-lettering. Field names, types and their order inside a new
 // x-death entry are those that RabbitMQ 3.10.8 was seen to send.
 
 #include "node/broker/dead_letter.h"

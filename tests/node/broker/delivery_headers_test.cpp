@@ -1,4 +1,4 @@
-// Headers that are added or taken out at delivery (CNS-18, PUB-14); the rest stays byte for byte.
+// Headers that are added or taken out at delivery; the rest stays byte for byte.
 
 #include "node/broker/delivery_headers.h"
 

@@ -288,7 +288,7 @@ TEST_F(ConfigTest, SetAtRunTimeIsCheckedToo) {
   EXPECT_EQ(config.set("nope_nope_nope", "1", {}).error().code, Errc::not_found);
 }
 
-/// ACC-11: who lets people in is what the file says, and nothing stands in for what is not here.
+/// The file chooses the login backends, and none stands in for one that is not supported.
 TEST_F(ConfigTest, ACC11_AuthBackends) {
   const auto backends = [this](const std::string& text) { return known_auth_backends(with(text)); };
   const std::string key = "auth_oauth2.signing_keys.k = /k.pem\n";

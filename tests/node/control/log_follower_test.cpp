@@ -1,4 +1,4 @@
-// Following a log file as `log_tail_stream` does (OBS-10).
+// Following a log file as `log_tail_stream` does.
 
 #include "node/control/log_follower.h"
 

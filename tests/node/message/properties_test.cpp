@@ -86,7 +86,7 @@ TEST(PropertiesTest, ScanLeavesNothingOfAnEarlierScan) {
 }
 
 TEST(PropertiesTest, EachPropertyAlone) {
-  // CON-24: the flag bit of each property, and no other property touched.
+  // Each property sets its own flag bit, and touches no other property.
   const std::string full = encode_properties(everything());
   for (int bit = 2; bit < 16; ++bit) {
     const auto flag = static_cast<std::uint16_t>(1 << bit);

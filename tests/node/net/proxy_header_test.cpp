@@ -1,4 +1,4 @@
-// PROXY headers of both versions (CON-36), whole, in pieces, and what is none.
+// PROXY headers of both versions, whole, in pieces, and what is none.
 
 #include "node/net/proxy_header.h"
 

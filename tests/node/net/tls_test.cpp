@@ -1,4 +1,4 @@
-// What a client's certificate says of its user (CON-35).
+// What a client's certificate says of its user.
 
 #include "node/net/tls.h"
 

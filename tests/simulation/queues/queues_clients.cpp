@@ -205,7 +205,7 @@ void Queues::Client::deliver(const broker::Delivery& delivery) {
   const Micros gone = truth.removed_at(delivery.position);
   if (gone != 0 && gone + kOnItsWay < all_.world_.now())
     throw Violation{"settled-is-gone", story() + ", though it was acknowledged long ago"};
-  // A leader here that another has replaced stops with its lease (I14).
+  // A leader here that another has replaced stops with its lease.
   broker::Broker& broker = *host().broker;
   if (broker.queues().leader_of(uid_) == host().id.value && broker.queues().queue(uid_)) {
     const Host* leader = all_.leader_of(uid_);

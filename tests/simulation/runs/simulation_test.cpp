@@ -1,4 +1,4 @@
-// The shipped core under random faults: thirty simulated hours, or what three minutes of all cores allow.
+// The shipped core under random faults: ten simulated hours, or as many as fit into 45 seconds.
 // WARREN_LONG=1 runs ten minutes, however many hours that makes.
 #include "tests/simulation/raft/cluster.h"
 #include "tests/simulation/world/probe_report.h"

@@ -1,4 +1,4 @@
-// Hashing and random exchanges (EXC-13 to EXC-15): spread, stability, weights, rules.
+// Hashing and random exchanges: spread, stability, weights, rules.
 
 #include "node/broker/routing/hashing.h"
 

@@ -1,4 +1,4 @@
-// Headers exchange (EXC-11). The tables were checked against RabbitMQ 3.10.8.
+// Headers exchange. The tables were checked against RabbitMQ 3.10.8.
 
 #include "node/broker/routing/header_fields.h"
 #include "router_fixture.h"

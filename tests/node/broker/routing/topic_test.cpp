@@ -1,4 +1,4 @@
-// Topic matching (EXC-10): a table, and the trie against a matcher too simple to be wrong.
+// Topic matching: a table, and the trie against a matcher too simple to be wrong.
 
 #include "node/broker/routing/topic.h"
 

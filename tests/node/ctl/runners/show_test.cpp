@@ -7,7 +7,7 @@
 namespace warren::ctl {
 namespace {
 
-/// Two hosts: one disc node, one RAM node, as on the page of notes.
+/// Two hosts: one disc node, one RAM node.
 json::object two_hosts() {
   return json::parse(R"({
     "cluster_name": "rabbit@centos7", "disk_nodes": ["rabbit@centos7"], "ram_nodes": ["rabbit@centos72"],

@@ -340,7 +340,7 @@ TEST_F(ConsumeTest, DeliveriesTooOldCloseTheChannel) {
   EXPECT_EQ(ready("q"), 1U);
 }
 
-/// QUE-28: the queue's own limit, by argument or policy, stands instead of the node's.
+/// The queue's own limit, by argument or policy, stands instead of the node's.
 TEST_F(ConsumeTest, QUE28_AQueueMayHaveATimeoutOfItsOwn) {
   BrokerOptions options;
   options.consumer_timeout_ms = 10'000;

@@ -637,7 +637,7 @@ TEST_F(TxTest, PUB04_AQueueThatIsGoneAtTheCommitIsLeftOut) {
   EXPECT_EQ(ready("r"), 1U);
 }
 
-/// PUB-14: the header is taken out when the message comes, so only then it can be followed.
+/// The header is taken out when the message comes, so only then it can be followed.
 TEST_F(TxTest, PUB04_BccIsFollowedInATransaction) {
   Pub pub{"", "q", "1"};
   FieldTable headers;

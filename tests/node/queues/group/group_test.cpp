@@ -1,4 +1,4 @@
-// A queue whose leader changes: its clients see a pause. Source: reliability B.10, architecture 7.
+// A queue whose leader changes: its clients see a pause.
 
 #include "tests/node/queues/group/group_fixture.h"
 

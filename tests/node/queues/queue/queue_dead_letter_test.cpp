@@ -1,4 +1,4 @@
-// Dead letters that a queue keeps until they have arrived (QUE-21, DLX-07, DLX-08).
+// Dead letters that a queue keeps until they have arrived.
 #include "tests/node/queues/queue/queue_fixture.h"
 
 namespace warren::broker::test {
