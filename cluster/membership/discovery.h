@@ -1,5 +1,5 @@
 #pragma once
-// First start with configured peers (CLU-21, CLU-22): found a cluster or join one, such that nodes
+// First start with configured peers: found a cluster or join one, such that nodes
 // started at the same moment make exactly one. Pure: the node asks its peers and brings the answers.
 //
 // The founder is fixed by the configuration alone: the first by name of all that are listed. Everybody
@@ -57,7 +57,7 @@ DiscoveryStep next_discovery_step(const std::vector<std::string>& configured, co
 LocalState as_founder(LocalState state, const std::string& self, std::string cluster_id, Millis wall_ms,
                       const std::vector<PeerAnswer>& answers);
 
-/// The nodes on the hosts that the addresses of a seed name lead back to (CLU-21, `dns`): each has our
+/// The nodes on the hosts that the addresses of a seed name lead back to (`dns`): each has our
 /// own node's first part, and a host name as long as ours. An IP address stays whole. Ascending, each once.
 std::vector<std::string> peers_on_hosts(const std::vector<std::string>& hosts, const std::string& self);
 

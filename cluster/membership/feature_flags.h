@@ -1,6 +1,6 @@
 #pragma once
 // Feature flags: what every member must know before one may use it. The catalogue says which are on (they
-// are never switched off again); each release says which it knows. Pure. features.md CLU-25, CLU-26.
+// are never switched off again); each release says which it knows. Pure.
 
 #include "base/release.h"
 #include "base/result.h"

@@ -1,5 +1,5 @@
 #pragma once
-// Memory and disc against their limits (ALM-01, ALM-02). Reads the system's figures; the owner
+// Memory and disc against their limits. Reads the system's figures; the owner
 // raises the alarms.
 
 #include "base/clock.h"

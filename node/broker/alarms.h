@@ -1,5 +1,5 @@
 #pragma once
-// Resource alarms of the nodes of a cluster. An alarm anywhere blocks publishers everywhere (ALM-04), unless
+// Resource alarms of the nodes of a cluster. An alarm anywhere blocks publishers everywhere, unless
 // the alarms' scope is the node.
 
 #include <cstdint>

@@ -89,7 +89,7 @@ struct BrokerOptions {
   /// Unsent bytes of a connection above which its consumers get nothing, until half is sent. Large enough for few, big
   /// writes; small enough to stay in the second-level cache.
   std::size_t output_bytes{defaults::kOutputBuffer};
-  /// message_interceptors (PUB-16): set = stamp messages, true = also those that are stamped already.
+  /// message_interceptors: set = stamp messages, true = also those that are stamped already.
   std::optional<bool> stamp_time, stamp_node;
   Millis consumer_timeout_ms{defaults::kConsumerTimeoutMs};          ///< 0 = never
   std::string default_queue_type{defaults::kQueueType};
@@ -170,7 +170,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   std::shared_ptr<Queue> queue(std::string_view vhost, std::string_view name) const;
   /// The way to a queue, wherever it lives; null when there is none of that name.
   std::shared_ptr<QueueEndpoint> endpoint(std::string_view vhost, std::string_view name) const;
-  /// "home node 'n' of durable queue 'q' in vhost 'v' is down or inaccessible" (QUE-04).
+  /// "home node 'n' of durable queue 'q' in vhost 'v' is down or inaccessible".
   std::string home_down_text(const metadata::QueueDef& def) const;
   /// Routes cached at one value stay right until it changes.
   std::uint64_t route_version(const VhostRuntime& vhost) const {

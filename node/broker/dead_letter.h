@@ -16,7 +16,7 @@
 
 namespace warren::broker {
 
-/// "rejected", "expired", "maxlen", "delivery_limit" (DLX-01).
+/// "rejected", "expired", "maxlen", "delivery_limit".
 const char* death_reason_name(DeathReason reason);
 
 /// Marks an entry of x-death after which an operator has sent the message back. Such a death is no
@@ -46,15 +46,15 @@ struct DeadLetter {
   std::string_view headers() const;
 };
 
-/// Works out the next life of a dead message (DLX-02 to DLX-05).
-/// An x-death written by a client is counted on like our own (PUB-15), or replaced (R4-7).
+/// Works out the next life of a dead message.
+/// An x-death written by a client is counted on like our own, or replaced.
 /// Errors: invalid_argument when the properties are malformed; the message is then lost.
 Result<DeadLetter> make_dead_letter(const DyingMessage& dying);
 
 using QueueNames = std::set<std::string, std::less<>>;
 
 /// The queues that a dead letter must not enter: it has been there before, and since then died
-/// by itself only, never by a reject (DLX-06). Deaths before a client's publish do not count.
+/// by itself only, never by a reject. Deaths before a client's publish do not count.
 /// Shape: `properties` = DeadLetter::properties, so with the latest death in it.
 QueueNames queues_of_cycle(std::string_view properties);
 
@@ -63,7 +63,7 @@ QueueNames queues_of_deaths(std::string_view properties);
 
 /// The routing keys in the CC and BCC headers, CC first; views into `headers` (encoded pairs).
 /// Items that are no text are passed over, as RabbitMQ does.
-/// Errors: invalid_argument when CC or BCC is no array: 406 (PUB-14).
+/// Errors: invalid_argument when CC or BCC is no array: 406.
 Result<void> collect_extra_keys(std::string_view headers, std::vector<std::string_view>& out);
 
 }  // namespace warren::broker

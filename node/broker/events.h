@@ -1,5 +1,5 @@
 #pragma once
-// Internal events as messages (EXC-18): what happens in the broker is published to the topic exchange
+// Internal events as messages: what happens in the broker is published to the topic exchange
 // amq.rabbitmq.event of the default virtual host, while that exchange exists, and told to whoever listens.
 
 #include "base/field_table.h"

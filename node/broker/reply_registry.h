@@ -1,5 +1,5 @@
 #pragma once
-// Direct reply-to: which channel a reply token belongs to (CNS-23, CNS-24).
+// Direct reply-to: which channel a reply token belongs to.
 
 #include <charconv>
 #include <cstdint>

@@ -26,11 +26,11 @@ inline constexpr std::size_t kMaxNameBytes = 255;
 enum MessageFlags : std::uint8_t {
   kPersistent = 1,   ///< delivery_mode 2
   kHasHeaders = 2,   ///< the headers property is present
-  kDeadLettered = 4, ///< published by dead-lettering: its x-death is the broker's own (PUB-15)
-  kHasBcc = 8,       ///< the headers name BCC: taken out at delivery (PUB-14)
-  kRemembered = 16,  ///< no message, but the key of one that left the queue of an exchange (QUE-37)
+  kDeadLettered = 4, ///< published by dead-lettering: its x-death is the broker's own
+  kHasBcc = 8,       ///< the headers name BCC: taken out at delivery
+  kRemembered = 16,  ///< no message, but the key of one that left the queue of an exchange
   kHasSource = 32,   ///< a MessageSource ends the record
-  kAllCopies = 64,   ///< confirmed when every copy of the queue has it on disc (D5)
+  kAllCopies = 64,   ///< confirmed when every copy of the queue has it on disc
   /// A NativeSection follows the body.
   kHasNative = 128,
 };

@@ -35,7 +35,7 @@ enum PropertyFlag : std::uint16_t {
   kFlagContinuation = 1 << 0,  ///< another flag word follows; we know no property in it
 };
 
-/// Largest expiration (PUB-12) and time to live: ten years in milliseconds.
+/// Largest expiration and time to live: ten years in milliseconds.
 inline constexpr std::uint64_t kExpirationMsMax = 315'360'000'000;
 
 struct BasicProperties {
@@ -102,7 +102,7 @@ bool take_pair(std::string_view& pairs, RawPair& out);
 bool take_value(std::string_view& values, RawValue& out);
 
 /// Milliseconds of an `expiration` property.
-/// Errors: invalid_argument unless it is digits only and at most kExpirationMsMax: 406 (PUB-12).
+/// Errors: invalid_argument unless it is digits only and at most kExpirationMsMax: 406.
 Result<std::uint64_t> parse_expiration(std::string_view text);
 
 }  // namespace warren::amqp

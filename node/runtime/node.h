@@ -1,5 +1,5 @@
 #pragma once
-// The runtime of a node (architecture §3): identity, cookie, logs, control service, signals, and the
+// The runtime of a node: identity, cookie, logs, control service, signals, and the
 // app inside it, which stop_app and start_app end and begin while the runtime goes on.
 
 #include "cluster/membership/local_state.h"

@@ -1,6 +1,6 @@
 #pragma once
 // Commands that an operator has run when this node becomes the leader of the cluster's metadata, and when it
-// ceases to be (CLU-29). Owner: the node's loop, which never waits for them.
+// ceases to be. Owner: the node's loop, which never waits for them.
 
 #include "base/clock.h"
 #include "base/defaults/node.h"

@@ -19,7 +19,7 @@ namespace warren::storage {
 class LogCursor;
 class Reader;
 
-/// The keyspaces of a node, by life time of their rows (reliability E.5).
+/// The keyspaces of a node, by life time of their rows.
 enum class Keyspace : std::uint8_t {
   hard_state = 0,   ///< per group: term, vote, truncation, checkpoint index; overwritten in place
   log = 1,          ///< group uid . index -> log entry, the only copy of a message body

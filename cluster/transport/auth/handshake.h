@@ -1,6 +1,6 @@
 #pragma once
 // The arithmetic of the cookie handshake: transcript, proofs, session key, proof of a call.
-// Pure: no sockets, no clock; nonces are given. Architecture §3.
+// Pure: no sockets, no clock; nonces are given.
 //
 //   client -> Hello { identity, nonce }          server -> { identity, nonce, session id, version }
 //   client -> Prove { client proof }             server -> { server proof }

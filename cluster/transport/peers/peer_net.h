@@ -1,6 +1,6 @@
 #pragma once
 // The network between the nodes of a cluster: to every peer one authenticated stream of ours, from
-// every peer one of its own, and on them three lanes of frames. Reports to the node's loop; its
+// every peer one of its own, and on them four lanes of frames. Reports to the node's loop; its
 // methods belong to that loop. Free of gRPC.
 //
 // A peer is *up* while both directions stand. Between on_peer_up and on_peer_down every frame sent

@@ -1,5 +1,5 @@
 #pragma once
-// Direct exchange: byte-equal routing key (EXC-12).
+// Direct exchange: byte-equal routing key.
 
 #include "node/broker/routing/key_table.h"
 #include "node/broker/routing/matcher.h"

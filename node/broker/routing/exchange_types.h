@@ -20,12 +20,12 @@ struct ExchangeType {
 };
 std::span<const ExchangeType> exchange_types();
 
-/// Is there such a type (EXC-02)? Errors: unsupported, with the text for the client.
+/// Is there such a type? Errors: unsupported, with the text for the client.
 Result<void> check_exchange_type(std::string_view type);
 
 /// Checks the arguments that a type gives a meaning to.
 /// Errors: invalid_argument = 406: hash-header together with hash-property, an unknown
-///         hash-property, x-delayed-type (DLY-1), x-cache-size and x-cache-ttl (QUE-37).
+///         hash-property, x-delayed-type, x-cache-size and x-cache-ttl.
 Result<void> validate_exchange(const metadata::ExchangeDef& def);
 
 /// The algorithm of an exchange that is created now.
@@ -36,7 +36,7 @@ metadata::HashAlgorithm new_hash_algorithm(const metadata::ExchangeDef& def);
 bool same_routing(const metadata::ExchangeDef& a, const metadata::ExchangeDef& b);
 
 /// Checks a binding against the type of its source.
-/// Errors: invalid_argument = 406: x-match (EXC-11), weights (EXC-13), x-local-random (EXC-15; that
+/// Errors: invalid_argument = 406: x-match, weights, x-local-random (that
 ///         the destination is a classic queue is for the caller to see).
 Result<void> validate_binding(const metadata::ExchangeDef& source,
                               const metadata::BindingDef& binding);

@@ -1,5 +1,5 @@
 #pragma once
-// Fanout exchange: every destination, whatever the key (EXC-12).
+// Fanout exchange: every destination, whatever the key.
 
 #include "node/broker/routing/matcher.h"
 

@@ -1,6 +1,6 @@
 #pragma once
-// The exchanges that spread messages over their destinations by a hash: x-consistent-hash (EXC-13)
-// and x-modulus-hash (EXC-14). The matchers here depend only on the names of the destinations, so
+// The exchanges that spread messages over their destinations by a hash: x-consistent-hash
+// and x-modulus-hash. The matchers here depend only on the names of the destinations, so
 // every node, also after a restart, sends a key to the same place.
 
 #include "node/broker/routing/matcher.h"

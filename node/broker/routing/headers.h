@@ -1,5 +1,5 @@
 #pragma once
-// Headers exchange (EXC-11): a binding's arguments are conditions on the message's headers.
+// Headers exchange: a binding's arguments are conditions on the message's headers.
 
 #include "node/broker/routing/header_fields.h"
 #include "node/broker/routing/matcher.h"

@@ -1,5 +1,5 @@
 #pragma once
-// Topic exchange (EXC-10): bindings are paths in a trie of words; a message walks all paths that
+// Topic exchange: bindings are paths in a trie of words; a message walks all paths that
 // its key can take at once, so bindings that do not match cost nothing.
 
 #include <map>

@@ -22,8 +22,8 @@ using metadata::QueueUid;
 enum class Routed : std::uint8_t {
   ok,           ///< routed; no queue in the result = unroutable
   held,         ///< as ok, and an exchange keeps the message for itself first
-  no_exchange,  ///< 404 (PUB-08)
-  internal,     ///< as ok, but a client may not publish here: 403 (PUB-09)
+  no_exchange,  ///< 404
+  internal,     ///< as ok, but a client may not publish here: 403
 };
 
 /// Which exchanges on the way may keep a message in their own queues first.
@@ -54,7 +54,7 @@ struct RouterHooks {
 
 /// The routing tables of one virtual host.
 /// Invariants: 1. every change that may alter a route changes version();
-///             2. a binding exists once per (source, destination, key, arguments) (EXC-20);
+///             2. a binding exists once per (source, destination, key, arguments);
 ///             3. names without an exchange or queue behind them route nowhere, and come alive when
 ///                the object is put.
 /// Owner: one thread; route() uses scratch space and is not const.
@@ -91,7 +91,7 @@ class VhostRouter {
   /// Changes on every mutation; caches compare it. Never 0.
   std::uint64_t version() const { return *version_; }
 
-  /// Adds to `out` the uid of each queue that gets the message, each once (EXC-09).
+  /// Adds to `out` the uid of each queue that gets the message, each once.
   /// Shape: `extra_keys` = CC and BCC; `headers` = encoded pairs, read only when an exchange on the
   ///        way looks at them; `properties` are read only for hash-property.
   ///        Malformed headers count as none. `topic` = the MQTT topic, if the key does not determine it.

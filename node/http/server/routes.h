@@ -21,7 +21,7 @@ using PlanDone = std::function<void(const Plan&)>;
 /// Calls `done` once, now or later, unless it answers with a refusal (plan.h).
 using PlannerFn = void (*)(const CallRef&, const PlanDone& done);
 
-/// The tag a user needs; the names are those of the tags (ACC-03). Anybody: not even a login.
+/// The tag a user needs; the names are those of the tags. Anybody: not even a login.
 enum class Tag : std::uint8_t { anybody, management, policymaker, monitoring, administrator };
 
 /// Whether a user with these tags counts as having `wanted`: administrators are all, and every tag of

@@ -1,6 +1,6 @@
 #pragma once
 // A queue with several copies as the clients of this node see it: one endpoint for ever, whoever leads. It remembers
-// what the leader has not answered and what clients hold, and tells a new leader. Architecture §7, reliability B.10.
+// what the leader has not answered and what clients hold, and tells a new leader.
 // Pure. Owner: the broker's thread.
 
 #include "base/lazy_container.h"

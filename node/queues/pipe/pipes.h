@@ -64,7 +64,7 @@ class Pipes {
   void queue_deleted(const metadata::QueueDef& def, bool was_here);
   /// Has a queue deleted by the member that serves it, if the condition holds there. False: no session is open.
   bool end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition, std::function<void(const QueueDeletion&)> done);
-  /// Direct replies to channels of another node (CNS-23).
+  /// Direct replies to channels of another node.
   /// False when that node is out of reach.
   bool reply(MemberId member, std::string_view token, MessageView message);
   void ask_reply(MemberId member, std::string_view token, std::function<void(bool known)> done);
@@ -77,7 +77,7 @@ class Pipes {
   void ask_own();
   /// Has one member do so, at most once a second.
   void ask_own(MemberId member);
-  /// The alarms of this node, all of them (ALM-04).
+  /// The alarms of this node, all of them.
   void set_alarms(const std::string& node, std::vector<std::string> resources);
   /// Sends a report of this node's use of limits. False when that member is out of reach.
   bool tell_usage(MemberId member, std::string_view report);

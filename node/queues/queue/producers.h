@@ -1,7 +1,7 @@
 #pragma once
 // Which publishes a queue has taken already. The nodes that publish to a queue with several copies send what has no
 // answer again to each new leader; nothing may be in the queue twice, and nothing confirmed that is not in it.
-// Source: reliability B.10. Owned by a queue's Ledger.
+// Owned by a queue's Ledger.
 
 #include "base/result.h"
 #include "node/queues/queue/queue_api.h"

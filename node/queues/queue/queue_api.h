@@ -393,7 +393,7 @@ class QueueEndpoint {
   virtual void ask_consumers(std::function<void(Asked<std::vector<ConsumerInfo>>)> done) = 0;
   /// A declare of the existing queue: renews x-expires.
   virtual void touched() = 0;
-  /// Holds deliveries back without losing the consumers (QUE-35); not kept across a restart.
+  /// Holds deliveries back without losing the consumers; not kept across a restart.
   virtual void set_paused(bool paused) = 0;
 };
 
@@ -401,7 +401,7 @@ class QueueEndpoint {
 
 using LogIndex = std::uint64_t;
 
-/// The log behind a durable queue (architecture §7): this node's store, or a Raft group.
+/// The log behind a durable queue: this node's store, or a Raft group.
 /// Indexes are given in ascending order from 1; a queue hears about durability and reads through its own
 /// methods (Queue::on_durable, Queue::on_read), never inside these calls.
 class QueueLog {

@@ -28,7 +28,7 @@ constexpr const char* overflow_name(Overflow overflow) {
   return "unknown";
 }
 
-/// How long a returned message waits for its next delivery (QUE-23).
+/// How long a returned message waits for its next delivery.
 struct RetryWait {
   std::int64_t min_ms{0};  ///< after the first failed delivery; each further one adds as much
   std::int64_t max_ms{0};

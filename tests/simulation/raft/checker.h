@@ -1,6 +1,6 @@
 #pragma once
 // What must be true of the whole cluster, seen from outside with all knowledge. Each check throws
-// a Violation that names the invariant (reliability C.2, and Raft's own).
+// a Violation that names the invariant.
 
 #include "cluster/raft/core.h"
 #include "storage/api/store.h"
@@ -46,7 +46,7 @@ class Checker {
   void read_answered(GroupUid group, Index at_start, Index index);
   /// A node believes that its lease holds.
   void leased(NodeId node, GroupUid group, Term term, Millis lease_ms);
-  /// What a core keeps for others stays within its options (I12). A single proposal may be larger than they allow.
+  /// What a core keeps for others stays within its options. A single proposal may be larger than they allow.
   void bounded(GroupUid group, const raft::Core& core, const raft::Options& options);
   void proposed(std::uint64_t bytes) { largest_proposal_ = std::max(largest_proposal_, bytes); }
 
