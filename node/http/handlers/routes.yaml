@@ -562,7 +562,7 @@ objects:
     messages: required array of Message. The messages, oldest first unless `newest` is given.
     next: required nullable string. The value of `from` for the next page, or null at the end.
     until: nullable string. The value of `until` for the next page of a search, which lets it ignore later messages.
-    examined: integer. The number of messages that this request has examined. It and the next two fields are absent if the leader runs a release before 0.8.0.
+    examined: integer. The number of messages that this request has examined.
     left: integer. The greatest number of messages that may remain.
     unread: object. The numbers of messages that were not searched in full, by the reasons other_compression, damaged and too_large.
     error: string. The reason for which the listing has ended early.
