@@ -7,7 +7,7 @@
 #include "base/error_cause.h"
 #include "base/memory/answer_charge.h"
 #include "base/plumbing/json_reader.h"
-#include "node/control/admin_damage.h"
+#include "node/control/repair/admin_damage.h"
 #include "node/control/admin_mqtt_state.h"
 #include "node/control/admin_stream_clients.h"
 #include "node/control/admin_values.h"

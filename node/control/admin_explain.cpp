@@ -20,7 +20,7 @@
 #include "node/broker/policies/queue_arguments.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
-#include "node/control/admin_damage.h"
+#include "node/control/repair/admin_damage.h"
 #include "node/control/admin_values.h"
 #include "node/control/alteration/refused_declarations.h"
 #include "node/control/cluster_status.h"

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/encoding.h"
-#include "node/control/message_row.h"
 #include "node/control/messages/message_cursor.h"
+#include "node/control/messages/message_row.h"
 #include "node/control/messages/queue_work.h"
 #include "node/control/messages/text_search.h"
 #include "node/queues/stream/stream_start.h"

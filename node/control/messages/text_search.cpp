@@ -9,7 +9,7 @@
 #include "base/plumbing/caseless.h"
 #include "base/plumbing/gzip.h"
 #include "base/plumbing/json_reader.h"
-#include "node/control/message_row.h"
+#include "node/control/messages/message_row.h"
 #include "node/message/conversion.h"
 #include "node/message/properties.h"
 

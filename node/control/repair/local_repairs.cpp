@@ -10,7 +10,7 @@
 #include "base/plumbing/json_reader.h"
 #include "node/app/app.h"
 #include "node/app/data_repair.h"
-#include "node/control/admin_damage.h"
+#include "node/control/repair/admin_damage.h"
 #include "node/queues/logs/repair_batch.h"
 
 namespace warren::server {

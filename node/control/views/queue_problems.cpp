@@ -12,8 +12,8 @@
 
 #include "cluster/metadata/walk.h"
 #include "node/app/data_repair.h"
-#include "node/control/admin_damage.h"
 #include "node/control/copy_reasons.h"
+#include "node/control/repair/admin_damage.h"
 #include "node/control/row_mergers.h"
 #include "node/control/verdict/conditions.h"
 #include "node/control/views/order_warnings.h"

@@ -15,7 +15,7 @@
 #include "node/clients/rights.h"
 #include "node/clients/subscriptions.h"
 #include "node/http/handlers/api_caller.h"
-#include "node/control/message_row.h"
+#include "node/control/messages/message_row.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/handlers/queue_messages.h"
 #include "node/http/server/call.h"

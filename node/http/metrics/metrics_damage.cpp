@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "node/app/app.h"
-#include "node/control/admin_damage.h"
+#include "node/control/repair/admin_damage.h"
 
 namespace warren::http {
 

@@ -1,4 +1,4 @@
-// It follows node/control/admin_messages.cpp and node/control/messages/dead_letter_batches.cpp.
+// It follows node/control/messages/admin_messages.cpp and dead_letter_batches.cpp.
 #include <algorithm>
 
 #include "node/clients/transaction_commit.h"

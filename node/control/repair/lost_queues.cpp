@@ -1,4 +1,4 @@
-#include "node/control/lost_queues.h"
+#include "node/control/repair/lost_queues.h"
 
 #include <boost/json.hpp>
 #include <charconv>

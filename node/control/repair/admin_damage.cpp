@@ -1,4 +1,4 @@
-#include "node/control/admin_damage.h"
+#include "node/control/repair/admin_damage.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "node/control/message_row.h"
+#include "node/control/messages/message_row.h"
 
 #include <algorithm>
 
