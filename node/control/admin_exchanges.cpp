@@ -13,9 +13,9 @@
 #include "node/broker/routing/holding.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/listings/rates.h"
+#include "node/control/listings/row_mergers.h"
 #include "node/control/messages/delayed_messages.h"
-#include "node/control/rates.h"
-#include "node/control/row_mergers.h"
 #include "node/queues/queue/queue.h"
 #include "node/stats/sampler.h"
 

@@ -18,7 +18,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/clients/client_lists.h"
-#include "node/control/row_mergers.h"
+#include "node/control/listings/row_mergers.h"
 
 namespace warren::server {
 

@@ -5,7 +5,7 @@
 #include "cluster/metadata/zones.h"
 #include "node/access/patterns.h"
 #include "node/app/maintenance.h"
-#include "node/control/row_mergers.h"
+#include "node/control/listings/row_mergers.h"
 #include "node/queues/logs/group_members.h"
 #include "node/control/admin.h"
 #include "node/control/cluster_status.h"
@@ -13,7 +13,7 @@
 #include "node/control/admin_copies.h"
 #include "node/control/admin_values.h"
 #include "node/app/app.h"
-#include "node/control/await_leaders.h"
+#include "node/control/listings/await_leaders.h"
 #include "node/control/copy_lag.h"
 
 #include <fmt/format.h>

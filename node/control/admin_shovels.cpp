@@ -6,7 +6,7 @@
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/protected_shovels.h"
 #include "node/control/admin.h"
-#include "node/control/row_mergers.h"
+#include "node/control/listings/row_mergers.h"
 
 namespace warren::server {
 

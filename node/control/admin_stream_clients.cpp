@@ -12,8 +12,8 @@
 #include "base/plumbing/json_reader.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/control/admin_values.h"
-#include "node/control/cluster_listing.h"
-#include "node/control/row_mergers.h"
+#include "node/control/listings/cluster_listing.h"
+#include "node/control/listings/row_mergers.h"
 #include "node/protocols/stream/access/stream_handle.h"
 #include "node/protocols/stream/broker_link.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "node/control/admin_copies.h"
-#include "node/control/await_leaders.h"
+#include "node/control/listings/await_leaders.h"
 #include "node/queues/logs/queue_groups.h"
 
 namespace warren::server {

@@ -14,7 +14,7 @@
 #include "node/clients/subscriptions.h"
 #include "node/control/clients/client_rows.h"
 #include "node/control/clients/client_sort_keys.h"
-#include "node/control/row_mergers.h"
+#include "node/control/listings/row_mergers.h"
 #include "node/stats/page_selection.h"
 
 namespace warren::server {

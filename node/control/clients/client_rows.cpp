@@ -2,7 +2,7 @@
 
 #include "node/broker/definitions/definitions.h"
 #include "node/control/admin_values.h"
-#include "node/control/rates.h"
+#include "node/control/listings/rates.h"
 #include "node/control/resources/publisher_waits.h"
 #include "node/stats/sampler.h"
 

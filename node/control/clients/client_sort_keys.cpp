@@ -4,7 +4,7 @@
 #include <string>
 #include <type_traits>
 
-#include "node/control/rates.h"
+#include "node/control/listings/rates.h"
 #include "node/stats/sample_json.h"
 #include "node/stats/sampler.h"
 

@@ -10,7 +10,7 @@
 #include "base/plumbing/json_reader.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/cluster_access/cluster_access.h"
-#include "node/control/await_leaders.h"
+#include "node/control/listings/await_leaders.h"
 #include "node/queues/logs/copy_machine.h"
 
 namespace warren::server {

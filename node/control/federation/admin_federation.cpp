@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "node/bridges/bridges.h"
-#include "node/control/cluster_listing.h"
+#include "node/control/listings/cluster_listing.h"
 #include "node/queues/serving_member.h"
 
 namespace warren::server {

@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "node/app/app.h"
 #include "node/app/data_repair.h"
-#include "node/control/await_leaders.h"
+#include "node/control/listings/await_leaders.h"
 
 namespace warren::server {
 

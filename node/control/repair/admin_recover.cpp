@@ -16,7 +16,7 @@
 #include "node/app/app.h"
 #include "node/app/data_repair.h"
 #include "node/control/admin.h"
-#include "node/control/await_leaders.h"
+#include "node/control/listings/await_leaders.h"
 #include "node/control/repair/lost_queues.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/queue_groups.h"

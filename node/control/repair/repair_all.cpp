@@ -11,7 +11,7 @@
 
 #include "base/plumbing/json_reader.h"
 #include "node/app/app.h"
-#include "node/control/await_leaders.h"
+#include "node/control/listings/await_leaders.h"
 #include "node/control/repair/admin_damage.h"
 #include "node/control/repair/local_repairs.h"
 #include "node/queues/logs/repair_batch.h"

@@ -15,7 +15,7 @@
 #include "cluster/replica/copy_salvage.h"
 #include "node/app/app.h"
 #include "node/app/data_repair.h"
-#include "node/control/await_leaders.h"
+#include "node/control/listings/await_leaders.h"
 #include "node/control/repair/admin_damage.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/queue_groups.h"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cluster/metadata/walk.h"
-#include "node/control/row_mergers.h"
+#include "node/control/listings/row_mergers.h"
 #include "node/queues/stream/stream_inspection.h"
 
 namespace warren::server {

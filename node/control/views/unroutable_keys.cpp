@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/plumbing/json_reader.h"
-#include "node/control/cluster_listing.h"
+#include "node/control/listings/cluster_listing.h"
 
 namespace warren::server {
 

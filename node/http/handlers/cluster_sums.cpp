@@ -6,7 +6,7 @@
 
 #include "base/plumbing/json_reader.h"
 #include "node/control/admin_values.h"
-#include "node/control/await_leaders.h"
+#include "node/control/listings/await_leaders.h"
 #include "node/runtime/recovery_progress.h"
 #include "node/stats/copy_survey.h"
 #include "node/stats/counter_sums.h"

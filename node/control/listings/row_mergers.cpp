@@ -1,4 +1,4 @@
-#include "node/control/row_mergers.h"
+#include "node/control/listings/row_mergers.h"
 
 #include <algorithm>
 #include <map>
@@ -7,7 +7,7 @@
 
 #include "base/plumbing/json_reader.h"
 #include "cluster/metadata/walk.h"
-#include "node/control/cluster_listing.h"
+#include "node/control/listings/cluster_listing.h"
 #include "node/control/timeline/event_listing.h"
 #include "node/control/views/unserved_queues.h"
 #include "node/queues/serving_member.h"

@@ -1,4 +1,4 @@
-#include "node/control/await_leaders.h"
+#include "node/control/listings/await_leaders.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "node/control/rates.h"
+#include "node/control/listings/rates.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "node/control/cluster_listing.h"
+#include "node/control/listings/cluster_listing.h"
 
 #include <algorithm>
 #include <deque>
