@@ -14,7 +14,7 @@
 #include "node/backup/files.h"
 #include "node/config/config.h"
 #include "node/config/settings.h"
-#include "node/control/log_follower.h"
+#include "node/control/host/log_follower.h"
 #include "node/control/messages/message_row.h"
 #include "node/control/repair/lost_queues.h"
 #include "node/offline/closed_store.h"

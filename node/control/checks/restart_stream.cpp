@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "node/control/admin_copies.h"
+#include "node/control/copies/admin_copies.h"
 #include "node/control/listings/await_leaders.h"
 #include "node/queues/logs/queue_groups.h"
 

@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "node/control/admin.h"
-#include "node/control/admin_copies.h"
+#include "node/control/copies/admin_copies.h"
 #include "node/control/messages/key_listing.h"
 #include "node/control/messages/message_listing.h"
 #include "node/control/messages/message_move.h"

@@ -18,7 +18,7 @@
 #include "node/control/admin_values.h"
 #include "node/control/policies/policy_effects.h"
 #include "node/control/views/order_warnings.h"
-#include "node/control/zone_report.h"
+#include "node/control/members/zone_report.h"
 
 namespace warren::server {
 

@@ -15,7 +15,7 @@
 #include "node/app/balancing.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/publish_holds.h"
-#include "node/control/cluster_status.h"
+#include "node/control/members/cluster_status.h"
 #include "node/control/verdict/verdict.h"
 #include "node/migration/core/record.h"
 #include "node/runtime/node_brief.h"

@@ -12,7 +12,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "node/app/data_repair.h"
-#include "node/control/copy_reasons.h"
+#include "node/control/explain/copy_reasons.h"
 #include "node/control/listings/row_mergers.h"
 #include "node/control/repair/admin_damage.h"
 #include "node/control/verdict/conditions.h"

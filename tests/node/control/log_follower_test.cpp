@@ -1,6 +1,6 @@
 // Following a log file as `log_tail_stream` does.
 
-#include "node/control/log_follower.h"
+#include "node/control/host/log_follower.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

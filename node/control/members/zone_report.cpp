@@ -1,4 +1,4 @@
-#include "node/control/zone_report.h"
+#include "node/control/members/zone_report.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

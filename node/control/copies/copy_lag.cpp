@@ -1,4 +1,4 @@
-#include "node/control/copy_lag.h"
+#include "node/control/copies/copy_lag.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "node/control/admin_copies.h"
+#include "node/control/copies/admin_copies.h"
 
 #include <fmt/format.h>
 
@@ -12,7 +12,7 @@
 #include "node/app/balancing.h"
 #include "node/app/maintenance.h"
 #include "node/control/admin_values.h"
-#include "node/control/copy_lag.h"
+#include "node/control/copies/copy_lag.h"
 #include "node/control/rebalance/leader_moves.h"
 #include "node/queues/logs/group_members.h"
 #include "node/stats/queue_samples.h"

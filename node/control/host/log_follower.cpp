@@ -1,4 +1,4 @@
-#include "node/control/log_follower.h"
+#include "node/control/host/log_follower.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-#include "node/control/copy_reasons.h"
+#include "node/control/explain/copy_reasons.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

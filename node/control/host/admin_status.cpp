@@ -11,7 +11,7 @@
 #include "node/config/listing.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
-#include "node/control/log_follower.h"
+#include "node/control/host/log_follower.h"
 #include "node/control/resources/memory_report.h"
 #include "node/control/verdict/conditions.h"
 #include "node/net/client_ports.h"

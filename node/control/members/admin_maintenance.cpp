@@ -16,7 +16,7 @@
 #include "node/app/maintenance.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
-#include "node/control/copy_lag.h"
+#include "node/control/copies/copy_lag.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/runtime/copy_comparison.h"

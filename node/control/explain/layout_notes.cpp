@@ -1,4 +1,4 @@
-#include "node/control/layout_notes.h"
+#include "node/control/explain/layout_notes.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -8,13 +8,13 @@
 #include "node/control/listings/row_mergers.h"
 #include "node/queues/logs/group_members.h"
 #include "node/control/admin.h"
-#include "node/control/cluster_status.h"
+#include "node/control/members/cluster_status.h"
 #include "node/control/verdict/verdict_survey.h"
-#include "node/control/admin_copies.h"
+#include "node/control/copies/admin_copies.h"
 #include "node/control/admin_values.h"
 #include "node/app/app.h"
 #include "node/control/listings/await_leaders.h"
-#include "node/control/copy_lag.h"
+#include "node/control/copies/copy_lag.h"
 
 #include <fmt/format.h>
 

@@ -3,7 +3,7 @@
 #include "node/access/patterns.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
-#include "node/control/log_follower.h"
+#include "node/control/host/log_follower.h"
 
 #include <boost/asio/steady_timer.hpp>
 

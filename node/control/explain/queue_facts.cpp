@@ -1,4 +1,4 @@
-#include "node/control/queue_facts.h"
+#include "node/control/explain/queue_facts.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,7 +6,7 @@
 #include "node/app/app.h"
 #include "node/broker/client.h"
 #include "node/broker/publish_holds.h"
-#include "node/control/admin_copies.h"
+#include "node/control/copies/admin_copies.h"
 #include "node/queues/queue/queue.h"
 #include "node/stats/sampler.h"
 
