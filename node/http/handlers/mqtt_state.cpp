@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "node/clients/topic_rights.h"
-#include "node/control/admin_mqtt_state.h"
+#include "node/control/mqtt/admin_mqtt_state.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/message/mqtt_topic.h"

@@ -1,4 +1,4 @@
-// It follows node/control/admin_mqtt_state.cpp.
+// It follows node/control/mqtt/admin_mqtt_state.cpp.
 #include <map>
 
 #include "node/protocols/mqtt/state/retained.h"

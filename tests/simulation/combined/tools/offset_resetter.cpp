@@ -1,4 +1,4 @@
-// It follows reset_stream_offset in node/control/admin_stream_clients.cpp.
+// It follows reset_stream_offset in node/control/streams/admin_stream_clients.cpp.
 #include "node/protocols/stream/access/stream_handle.h"
 #include "node/protocols/stream/broker_link.h"
 #include "tests/simulation/combined/tools/tools.h"

@@ -1,4 +1,4 @@
-#include "node/control/admin_stream_clients.h"
+#include "node/control/streams/admin_stream_clients.h"
 
 #include <fmt/format.h>
 

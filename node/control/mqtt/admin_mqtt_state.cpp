@@ -1,4 +1,4 @@
-#include "node/control/admin_mqtt_state.h"
+#include "node/control/mqtt/admin_mqtt_state.h"
 
 #include <fmt/format.h>
 
