@@ -4,7 +4,7 @@ import pathlib
 import shlex
 
 DEBIAN = pathlib.Path("/usr/lib/rabbitmq/bin")
-PROGRAMS = ("rabbitmq-server", "rabbitmqctl")
+PROGRAMS = ("rabbitmq-server", "rabbitmqctl", "rabbitmq-queues")
 # Some packages keep their data below their own prefix, which all nodes of a benchmark would share.
 FOLDERS = {"MNESIA_BASE": "/var/lib/rabbitmq/mnesia", "LOG_BASE": "/var/log/rabbitmq",
            "CONFIG_FILE": "/etc/rabbitmq/rabbitmq.conf", "CONF_ENV_FILE": "/etc/rabbitmq/rabbitmq-env.conf",
