@@ -1,6 +1,6 @@
 """A queue is not deleted while a node that is cut off may still confirm its messages."""
 
-from harness import case, closes, eq, shows
+from harness import case, closes, eq, shows, until
 from timers import SHORT_OUTAGE_WAIT
 from traffic import PERSISTENT
 
@@ -23,6 +23,8 @@ def test_a_queue_stays_while_the_node_with_its_only_copy_is_cut_off(bed):
         bed.channel("n1").queue_delete("orders")
     publisher.basic_publish("", "orders", "late", PERSISTENT)
     bed.heal()
+    # The nodes may need longer to reconnect than a request waits.
+    until(lambda: bed.rows("n1", "list_queues", "state") == [{"state": "running"}], "n1 reaches the queue")
     eq(bed.drain("n1", "orders"), ["late"])
 
 
