@@ -265,6 +265,11 @@ void explain_queue(AdminCall& call) {
       return explain_leaderless(call, def, core);
     if (elected != nullptr && elected != home && core->role() != raft::Role::leader && !asked)
       return explain_there(call, elected->name, def.uid);
+    // A new copy may hear from its leader later than this node's clients do.
+    const std::uint64_t announced = call.broker().queues().leader_of(def.uid);
+    if (home != nullptr && core->leader() == raft::kNoNode && !asked && !is_away(call, announced) &&
+        raft::NodeId(announced) != call.app->group()->self())
+      return explain_there(call, home->name, def.uid);
     if (home == nullptr || core->leader() == raft::kNoNode)
       return explain_leaderless(call, def, core);
     copies = fmt::format("; led by {}, term {}, {}", home->name, core->term(),
