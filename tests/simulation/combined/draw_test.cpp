@@ -376,6 +376,8 @@ RowReasons reasons_of_undrawn_methods() {
        "delete_connection delete_user_connections start_vhost"},
       {"It only combines imports, alterations, deletions and policies, which the seeds draw.",
        "apply_definitions put_definitions"},
+      {"It reads one message as a listing does, and at most publishes a copy as the HTTP API does.",
+       "download_message publish_copy"},
       {"It only moves copies or leaders, which policies and the balancer do here.",
        "add_member delete_member add_replica delete_replica grow grow_to_count shrink rebalance "
        "transfer_leadership post_upgrade restart_stream pause_balancing resume_balancing "
