@@ -83,6 +83,7 @@ void read_reports(server::UncountedQueues::Reports& reports, const json::array& 
     reports.views[name] = server::read_leader_view(totals->get_object());
     age_ms = std::max(age_ms, number_in(totals->get_object(), "age_ms"));
   }
+  std::ranges::sort(reports.absent);
   reports.oldest_wall_ms -=
       static_cast<Millis>(std::min(age_ms, static_cast<std::uint64_t>(reports.oldest_wall_ms)));
 }
