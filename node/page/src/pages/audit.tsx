@@ -23,6 +23,12 @@ interface AuditEvent {
 
 const SHOWN = 200;
 
+/** JSON has no spaces, so the browser would break a long value within a word or a number. */
+const details = (of: Record<string, unknown>) =>
+  visible(table(of))
+    .split(/(?<=,|":)/)
+    .flatMap((part) => [part, <wbr key={part} />]);
+
 export function Audit() {
   const query = new URLSearchParams({ text: route.value.query.get("name") ?? "", limit: String(SHOWN) });
   const live = useLive<AuditEvent[]>(`/audit${vhost.value ? path(vhost.value) : ""}?${query}`, 5000);
@@ -47,7 +53,7 @@ export function Audit() {
             cell: (one) => <span title={one.client ?? ""}>{`${one.address ?? ""} (${one.via})`}</span>,
             wide: true,
           },
-          { id: "details", title: "Details", cell: (one) => visible(table(one.details)), wide: true },
+          { id: "details", title: "Details", cell: (one) => details(one.details), wide: true },
           { id: "node", title: "Node", cell: (one) => one.node, wide: true },
         ]}
         rows={live.data?.map((one, place) => ({ ...one, place }))}
