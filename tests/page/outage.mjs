@@ -120,7 +120,7 @@ const VIEWS = [
 ];
 
 const UNTRUE =
-  /in step|ready \(?\d|(Ready|Unacked|Size|Stored|Consumers)\s+0\b|\b0 B\b|\b0 messages|reaches all|Nobody takes|No client reads|No message|share the leads|NaN|undefined/;
+  /in step|ready \(?\d|(Ready|Unacked|Size|Stored|Consumers)\s+0\b|\b0 B\b(?!\/s)|\b0 messages|reaches all|Nobody takes|No client reads|No message|share the leads|NaN|undefined/;
 
 await test("the walk has every view of the page", () => {
   const table = readFileSync(new URL("src/pages/rest.ts", import.meta.url), "utf8").matchAll(
