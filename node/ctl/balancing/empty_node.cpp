@@ -63,7 +63,7 @@ Result<json::value> await_empty_node(ClusterLink& link, const std::string& node)
     has_judged_an_error = !step;
     return step;
   };
-  const auto status = link.watch(
+  auto status = link.watch(
       {.method = "balancing_status", .call_ms = 3'000, .reports_at_once = true, .judge = judge});
   if (status) return emptied_row(*status, node);
   if (has_judged_an_error) return status;

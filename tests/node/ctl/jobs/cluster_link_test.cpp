@@ -1,5 +1,6 @@
 #include <gmock/gmock.h>
 
+#include "base/error_cause.h"
 #include "tests/node/ctl/harness.h"
 
 namespace warren::ctl {
