@@ -266,7 +266,7 @@ def read(bed, name, path, code=200):
     return in_time(bed, name, "GET", path, code=code).json
 
 
-def read_all(bed, away):
+def read_all(bed, away, was_stopped=False):
     """Every list and every single form from the two that are left, and what it says of the third."""
     left = [name for name in ALL if name != away]
     for name in left:
@@ -284,6 +284,7 @@ def read_all(bed, away):
         eq({row["queue"]["name"] for row in read(bed, name, "consumers")}, {f"q.{n}" for n in left})
         nodes = by_name(read(bed, name, "nodes"))
         eq({node: row["running"] for node, row in nodes.items()}, {bed[n].node: n != away for n in ALL})
+        eq(nodes[bed[away].node].pop("stopped_at", 0) > 0, was_stopped)
         eq(nodes[bed[away].node], {"name": bed[away].node, "type": "disc", "running": False})
         eq(read(bed, name, f"nodes/{bed[away].node}")["running"], False)
         eq(read(bed, name, f"nodes/{bed[away].node}/memory"), {"memory": "not_available"})
@@ -362,7 +363,7 @@ def test_D9_http_with_a_stopped_app(bed):
     """stop_app: the runtime answers at once that it has none; shown as a node that does not run."""
     one_queue_each(bed)
     bed.ctl("n3", "stop_app")
-    read_all(bed, "n3")
+    read_all(bed, "n3", was_stopped=True)
     bed.ctl("n3", "start_app")
     until(lambda: by_name(get(bed, "n1", "queues"))["q.n3"].get("state") == "running", "the queue is back")
 
