@@ -21,9 +21,13 @@ def report(bed, host="n1"):
     return get(bed, host, f"nodes/{bed[host].node}/memory")
 
 
-def peak(bed, host="n1"):
+def memory_of(bed, host, field):
     status = pathlib.Path(f"/proc/{bed[host].servers()[0]}/status").read_text()
-    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024
+    return int(re.search(rf"{field}:\s*(\d+)", status)[1]) * 1024
+
+
+def peak(bed, host="n1"):
+    return memory_of(bed, host, "VmHWM")
 
 
 def alarms_so_far(bed, host):
@@ -95,7 +99,10 @@ def test_a_new_watermark_leaves_the_name_of_the_cluster(bed):
 @case(weight=20, **SMALL)
 def test_small_nodes_take_backlogs_larger_than_their_watermark_without_an_alarm(bed):
     for host in bed.test.hosts:
-        check(peak(bed, host) < WATERMARK * 0.6, host, "idles at", peak(bed, host))
+        # Three quarters of the peak are mapped code, whose size depends on the build.
+        private = memory_of(bed, host, "RssAnon")
+        check(private < WATERMARK * 0.2, host, "idles with the private memory", private)
+        check(peak(bed, host) < WATERMARK * 0.7, host, "idles at", peak(bed, host))
     channel = bed.channel("n1")
     for queue, properties in (("transient", pika.BasicProperties()), ("persistent", PERSISTENT)):
         channel.queue_declare(queue, durable=True)
