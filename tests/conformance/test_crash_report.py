@@ -1,5 +1,6 @@
 """A fatal signal is reported in the log, and by the next start."""
 
+import ctypes
 import json
 import os
 import re
@@ -15,7 +16,8 @@ FATAL = {name: getattr(signal, name) for name in ("SIGSEGV", "SIGBUS", "SIGABRT"
 def test_a_fatal_signal_is_logged_with_a_stack_and_reported_once_by_the_next_start(env, fatal):
     node = env.suite.nodes.make(env.name("crash")).expect(f"ended by signal {fatal:d} ").start()
     resource.prlimit(node.process.pid, resource.RLIMIT_CORE, (0, 0))
-    os.kill(node.process.pid, fatal)
+    # kill() may choose a thread that is just starting, whose stack has only the C library's frames.
+    eq(ctypes.CDLL(None).tgkill(node.process.pid, node.process.pid, int(fatal)), 0)
     eq(node.process.wait(60), -fatal)
     assert re.search(rf"crashed with {fatal.name} .*process {os.getpid()} has sent", node.log_text())
     assert re.search(r"#\d+ 0x[0-9a-f]+ \S*warren", node.log_text()), node.log_text()
