@@ -34,22 +34,22 @@ def add_crowd(bed):
 
 @case(env=PLUGINS, oracle=False)
 def test_a_request_for_one_object_takes_as_many_steps_among_many(bed):
-    queue_at(bed, "n2", "work", 0, ONE_COPY)
+    queue_at(bed, "n2", "orders", 0, ONE_COPY)
     channel = bed.channel("n3", confirm=True)
     channel.exchange_declare("jobs", "direct")
-    channel.queue_bind("work", "jobs", "a key~")
+    channel.queue_bind("orders", "jobs", "a key~")
     channel.exchange_bind("jobs", "amq.fanout")
     channel.basic_publish("jobs", "nowhere", "counted")
-    channel.basic_consume("work", lambda *_: None, consumer_tag="worker")
+    channel.basic_consume("orders", lambda *_: None, consumer_tag="worker")
     listed, = until(lambda: [row for row in get(bed, "n1", "channels") if row["consumer_count"]],
                     "the channel")
     connection = quoted(listed["connection_details"]["name"])
-    key = get(bed, "n1", "queues/%2F/work/bindings")[1]["properties_key"]
+    key = get(bed, "n1", "queues/%2F/orders/bindings")[1]["properties_key"]
     requests = [("GET", path) for path in (
-        "queues/%2F/work", "queues/%2F/work/bindings", "exchanges/%2F/jobs",
+        "queues/%2F/orders", "queues/%2F/orders/bindings", "exchanges/%2F/jobs",
         "exchanges/%2F/jobs/bindings/source", "exchanges/%2F/jobs/bindings/destination",
-        "bindings/%2F/e/jobs/q/work", f"bindings/%2F/e/jobs/q/work/{quoted(key)}",
-        "bindings/%2F/e/amq.default/q/work/work", f"connections/{connection}",
+        "bindings/%2F/e/jobs/q/orders", f"bindings/%2F/e/jobs/q/orders/{quoted(key)}",
+        "bindings/%2F/e/amq.default/q/orders/orders", f"connections/{connection}",
         f"connections/{connection}/channels", f"channels/{quoted(listed['name'])}",
         f"stream/connections/%2F/{connection}/consumers")]
     requests.append(("DELETE", "exchanges/%2F/jobs?dry_run=plan"))
@@ -58,7 +58,7 @@ def test_a_request_for_one_object_takes_as_many_steps_among_many(bed):
     check(all(alone.values()), f"every request is counted: {alone}")
     crowd = add_crowd(bed)
     eq({path: steps_of(bed, method, path) for method, path in requests}, alone)
-    for path in ("queues/%2F/work", f"channels/{quoted(listed['name'])}"):
+    for path in ("queues/%2F/orders", f"channels/{quoted(listed['name'])}"):
         found = get(bed, "n1", path)
         eq([consumer["consumer_tag"] for consumer in found["consumer_details"]], ["worker"])
         check("queue_uids" not in found, "the answer has no internal field")
