@@ -3,8 +3,10 @@
 import re
 
 from harness import TOP, case, check, eq, shows, until
+from kubernetes import settings
 from test_boot import DISCOVERY, DNS
 from test_discovery_program import install
+from test_kubernetes import NAMED, apis
 from test_timeline import kinds
 from test_two_nodes import QUORUM
 from traffic import PERSISTENT, Publisher, drained, nothing_lost
@@ -133,6 +135,29 @@ def test_a_member_is_removed_when_its_dns_record_is_gone(bed):
     eq(bed.members("n1"), {"n1", "n2", "n3"})
     publish_records(bed, ["n1", "n2"])
     bed.until_members(("n1", "n2"), ("n1", "n2"))
+
+
+@case(names=NAMED, weight=15, **{**FRESH, "conf": CLEANUP + settings(3)})
+def test_a_member_is_removed_when_its_kubernetes_endpoint_is_gone(bed):
+    *left, lost = NAMED
+    found = apis(bed, NAMED)
+
+    def answer(ready, unready=(), status=200):
+        for api in found.values():
+            api.ready, api.unready, api.status = list(ready), list(unready), status
+
+    answer(NAMED)
+    bed.start(*NAMED)
+    bed.await_votes(*NAMED)
+    answer(left, unready=[lost])
+    bed[lost].kill()
+    rounds = {name: len(found[name].asked) + 6 for name in left}
+    until(lambda: all(len(found[name].asked) > rounds[name] for name in left), "further questions")
+    answer(left, status=500)
+    await_finding(bed, left[0], "cannot tell which nodes have vanished: .*500")
+    eq(bed.members(left[0]), set(NAMED))
+    answer(left)
+    bed.until_members(left, left)
 
 
 @case(4, weight=15, **{**FRESH, "conf": CLEANUP + DISCOVERY})
