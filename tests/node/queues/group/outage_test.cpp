@@ -443,12 +443,27 @@ TEST_F(OutageTest, ANameIsMissingOnlyIfTheClusterSaysSo) {
   binding.exchange = "amq.fanout";
   node(1).env->behind.emplace();
   for (const auto& [has_majority, code] : {std::pair(false, 541), std::pair(true, 404)}) {
-    node(1).env->reaches_majority = has_majority;
+    node(1).env->reaches_majority = node(1).env->has_lease = has_majority;
     EXPECT_EQ(closed_with({ask(client_on(1), consumer_of("unknown"))}), code);
     EXPECT_EQ(closed_with({ask(client_on(1), binding)}), code);
     publish(client_on(1), "unknown", "m");
     settle();
     EXPECT_EQ(counts().unroutable, 1U);
+  }
+}
+
+TEST_F(OutageTest, OnlyANodeWithoutALeaseAsksTheClusterAboutUnroutableMessages) {
+  node(1).env->behind.emplace();
+  for (const bool has_lease : {true, false}) {
+    node(1).env->has_lease = has_lease;
+    node(1).env->catch_ups = 0;
+    TestClient& publisher = client_on(1);
+    for (const char* key : {"a", "b", "c"}) {
+      publisher.send(publish_frame(1, {"amq.direct", key, "m", true}));
+      settle();
+      EXPECT_EQ(publisher.receive().at(0).id(), amqp::BasicReturn::kId);
+    }
+    EXPECT_EQ(node(1).env->catch_ups, has_lease ? 0 : 3);
   }
 }
 
@@ -551,7 +566,7 @@ TEST_F(OutageTest, UnroutableMessagesWaitForTheNewestBindingsWhileThereIsRoom) {
   limit_room();
   begin();
   node(1).env->behind.emplace();
-  node(1).env->reaches_majority = false;
+  node(1).env->reaches_majority = node(1).env->has_lease = false;
   client_.send(publish_frame(1, {"amq.fanout", "", "bound elsewhere"}));
   publish(client_, "unknown", "bound nowhere");
   pass(1'000);
@@ -563,7 +578,7 @@ TEST_F(OutageTest, UnroutableMessagesWaitForTheNewestBindingsWhileThereIsRoom) {
   binding.queue = "q";
   binding.exchange = "amq.fanout";
   ask(client_on(3), binding);
-  node(1).env->reaches_majority = true;
+  node(1).env->reaches_majority = node(1).env->has_lease = true;
   pass(1'000);
   EXPECT_EQ(take_all(), Texts{"bound elsewhere"});
   EXPECT_EQ(counts().given_up, 1U);
