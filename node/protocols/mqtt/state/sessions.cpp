@@ -203,11 +203,15 @@ bool Sessions::awaits_holder(const std::shared_ptr<Connection>& connection, cons
   constexpr int kCatchUps = 8;  // a close usually takes no longer than these rounds
   Connection::Opening& opening = *connection->opening;
   opening.was_held = true;
-  const bool runs = entry.holder == own_holder(broker_)
-                        ? closing_.contains(entry.revision)
-                        : broker_.catalogue().find_member(entry.holder) != nullptr &&
-                              !broker_.env().suspects(entry.holder);
+  const bool is_own = entry.holder == own_holder(broker_);
+  const bool runs = is_own ? closing_.contains(entry.revision)
+                           : broker_.catalogue().find_member(entry.holder) != nullptr &&
+                                 !broker_.env().suspects(entry.holder);
   if (!runs || broker_.steady_ms() - opening.since >= kHandOverMs) return false;
+  if (is_own && closing_.at(entry.revision).is_proposed) {
+    closing_.at(entry.revision).successor = connection;
+    return true;
+  }
   if (++opening.catch_ups > kCatchUps) {
     waiting_.push_back(connection);
     return true;
@@ -376,15 +380,21 @@ void Sessions::close(Connection& connection, Ending ending, std::optional<std::u
 }
 
 void Sessions::give_up(std::uint64_t revision) {
-  const Closing& closing = closing_.at(revision);
+  Closing& closing = closing_.at(revision);
   const Entry* entry = find_entry(broker_, closing.vhost, closing.key);
   if (entry == nullptr || entry->revision != revision) return void(closing_.erase(revision));
   const auto login = closing.ending == Ending::with_will ? closing.backend_login : nullptr;
   const auto stored = [this, revision, login](const Result<void>& result) {
-    if (!result) return failed_closes_.push_back(revision);
-    if (const auto ended = closing_.extract(revision); ended && login)
+    Closing& answered = closing_.at(revision);
+    answered.is_proposed = false;
+    const auto successor = std::exchange(answered.successor, nullptr);
+    if (!result)
+      failed_closes_.push_back(revision);
+    else if (const auto ended = closing_.extract(revision); login)
       delayed_wills_.watch(ended.mapped().vhost, ended.mapped().key, login);
+    if (successor) go_on(successor);
   };
+  closing.is_proposed = true;
   ends_.disconnect(*entry, closing.ending, closing.expiry_s, kWillGraceMs, stored,
                    login != nullptr);
 }

@@ -98,6 +98,8 @@ class Sessions final : public ClientStateKeeper {
     Ending ending;
     std::optional<std::uint32_t> expiry_s;
     std::shared_ptr<access::RemoteLogin> backend_login{};
+    bool is_proposed{false};
+    std::shared_ptr<Connection> successor{};  ///< goes on when that proposal has been answered
   };
 
   void report_waiting();

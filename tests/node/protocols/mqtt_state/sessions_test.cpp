@@ -16,6 +16,20 @@ TEST_F(MqttStateTest, ACleanSessionWritesNothingAndIsStillTakenOver) {
   EXPECT_EQ(history_.size(), commands);
 }
 
+TEST_F(MqttStateTest, AClientThatReturnsToItsNodeAtOnceCostsOnlyTheEndAndTheClaim) {
+  const auto first = connect(2, persistent("a"));
+  const std::size_t commands = history_.size();
+  env_of(2).is_busy = true;
+  first->handle.close(Ending::without_will, std::nullopt);
+  const auto second = dial(2, persistent("a"));
+  settle();
+  env_of(2).work_off_backlog();
+  settle();
+  ASSERT_TRUE(second->is_open());
+  EXPECT_TRUE(present(second));
+  EXPECT_EQ(history_.size(), commands + 2);
+}
+
 TEST_F(MqttStateTest, OfTwoSimultaneousConnectionsOneStays) {
   for (const Connect& both : {Connect{"/", "clean"}, persistent("kept")}) {
     const auto one = dial(2, both), other = dial(3, both);
