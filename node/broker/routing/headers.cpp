@@ -11,9 +11,16 @@ namespace {
 
 std::uint64_t bit(std::uint64_t hash) { return std::uint64_t{1} << (hash & 63); }
 
-std::uint64_t value_bit(std::uint64_t name_hash, const HeaderField& field) {
+/// The list of the bindings that require no value.
+constexpr std::uint64_t kUnlistedHeaders = 0;
+
+std::uint64_t header_value_hash(std::uint64_t name_hash, const HeaderField& field) {
   const std::uint64_t seed = name_hash ^ field.number;
-  return bit(field.data.empty() ? stable_mix(seed) : stable_hash(field.data, seed));
+  return field.data.empty() ? stable_mix(seed) : stable_hash(field.data, seed);
+}
+
+std::uint64_t value_bit(std::uint64_t name_hash, const HeaderField& field) {
+  return bit(header_value_hash(name_hash, field));
 }
 
 }  // namespace
@@ -60,31 +67,69 @@ bool HeaderPattern::matches(const std::vector<HeaderField>& fields, std::uint64_
   return !any_;
 }
 
+std::vector<std::uint64_t> HeaderPattern::required_values() const {
+  std::vector<std::uint64_t> hashes;
+  if (any_ && conditions_.size() != 1) return hashes;
+  for (const HeaderField& condition : conditions_)
+    if (condition.value_class != HeaderField::Class::none)
+      hashes.push_back(header_value_hash(stable_hash(condition.name), condition));
+  return hashes;
+}
+
+/// The shortest list belongs to the value that tells the binding from most others.
+std::uint64_t HeadersMatcher::choose_list(const HeaderPattern& pattern) const {
+  const auto length = [this](std::uint64_t hash) {
+    const auto list = lists_.find(hash);
+    return list == lists_.end() ? 0 : list->second.size();
+  };
+  const std::vector<std::uint64_t> hashes = pattern.required_values();
+  return hashes.empty() ? kUnlistedHeaders : std::ranges::min(hashes, {}, length);
+}
+
 bool HeadersMatcher::add(const BindingRef& b) {
-  const auto [place, is_new] = places_.emplace(Identity(b.dest, b.args, b.key), entries_.size());
-  if (is_new) entries_.push_back(Entry{b.dest, HeaderPattern(b.arguments), place});
-  return is_new;
+  const auto [place, is_new] = places_.try_emplace(Identity(b.dest, b.args, b.key));
+  if (!is_new) return false;
+  HeaderPattern pattern(b.arguments);
+  const std::uint64_t hash = choose_list(pattern);
+  std::vector<Entry>& list = lists_[hash];
+  place->second = {hash, list.size()};
+  list.push_back(Entry{b.dest, std::move(pattern), place});
+  return true;
 }
 
 bool HeadersMatcher::remove(const BindingRef& b) {
   const auto place = places_.find(Identity(b.dest, b.args, b.key));
   if (place == places_.end()) return false;
-  if (const std::size_t gap = place->second; gap + 1 != entries_.size()) {
-    entries_[gap] = std::move(entries_.back());
-    entries_[gap].place->second = gap;
+  const auto [hash, gap] = place->second;
+  std::vector<Entry>& list = lists_.at(hash);
+  if (gap + 1 != list.size()) {
+    list[gap] = std::move(list.back());
+    list[gap].place->second.index = gap;
   }
-  entries_.pop_back();
+  list.pop_back();
+  if (list.empty()) lists_.erase(hash);
   places_.erase(place);
   return true;
 }
 
 void HeadersMatcher::route(const RouteInput& input, Matches& out) {
-  if (entries_.empty()) return;
+  if (lists_.empty()) return;
   read_fields(input.headers, fields_);
   const std::uint64_t marks = header_marks(fields_);
-  out.cost.steps += fields_.size() + entries_.size();
-  for (const Entry& entry : entries_)
-    if (entry.pattern.matches(fields_, marks)) out.add(entry.dest);
+  // A message may repeat a field, and must not meet its list again.
+  hashes_.assign(1, kUnlistedHeaders);
+  for (const HeaderField& field : fields_)
+    hashes_.push_back(header_value_hash(stable_hash(field.name), field));
+  std::ranges::sort(hashes_);
+  hashes_.erase(std::unique(hashes_.begin(), hashes_.end()), hashes_.end());
+  out.cost.steps += fields_.size();
+  for (const std::uint64_t hash : hashes_) {
+    const auto list = lists_.find(hash);
+    if (list == lists_.end()) continue;
+    out.cost.steps += list->second.size();
+    for (const Entry& entry : list->second)
+      if (entry.pattern.matches(fields_, marks)) out.add(entry.dest);
+  }
 }
 
 void HeadersMatcher::each(const UseBinding& use) const {

@@ -19,6 +19,8 @@ class HeaderPattern {
 
   /// Shape: `fields` as read_fields gives them, `marks` = header_marks of them.
   bool matches(const std::vector<HeaderField>& fields, std::uint64_t marks) const;
+  /// The hashes of the names and values that every matching message has.
+  std::vector<std::uint64_t> required_values() const;
 
  private:
   std::unique_ptr<const std::string> encoded_;
@@ -31,8 +33,8 @@ class HeaderPattern {
 /// pattern cannot match.
 std::uint64_t header_marks(const std::vector<HeaderField>& fields);
 
-/// Cost: a look at one word per binding, a merge per binding that may match. Adding or removing a
-/// binding takes logarithmic time.
+/// Each binding is listed under one value that it requires, so a message meets only the bindings of
+/// its own values, and those that require none. Adding or removing a binding takes logarithmic time.
 class HeadersMatcher final : public Matcher {
  public:
   bool add(const BindingRef& binding) override;
@@ -43,16 +45,24 @@ class HeadersMatcher final : public Matcher {
 
  private:
   using Identity = std::tuple<DestId, std::uint32_t, std::string>;  // dest, args, key
-  using Places = std::map<Identity, std::size_t>;
+  struct Place {
+    std::uint64_t list{0};
+    std::size_t index{0};
+  };
+  using Places = std::map<Identity, Place>;
   struct Entry {
     DestId dest;
     HeaderPattern pattern;
     Places::iterator place;
   };
 
-  std::vector<Entry> entries_;       // in no order; the last one fills a gap
-  Places places_;                    // where each binding is in entries_
-  std::vector<HeaderField> fields_;  // scratch of route()
+  std::uint64_t choose_list(const HeaderPattern& pattern) const;
+
+  /// By the hash of a value. A list has no order, and its last entry fills a gap.
+  std::map<std::uint64_t, std::vector<Entry>> lists_;
+  Places places_;
+  std::vector<HeaderField> fields_;    // scratch of route()
+  std::vector<std::uint64_t> hashes_;  // the same
 };
 
 }  // namespace warren::broker::routing

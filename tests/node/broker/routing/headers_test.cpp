@@ -129,6 +129,22 @@ TEST_F(HeadersTest, ManyBindingsGiveEachQueueOnce) {
   EXPECT_EQ(route("x", "", table({{"n", i32(3)}, {"m", i32(1)}})).size(), 50u);
 }
 
+TEST_F(HeadersTest, AMessageMeetsOnlyTheBindingsOfItsOwnValues) {
+  exchange("x", "headers");
+  const auto customer = [](int n) { return table({{"area", i32(1)}, {"customer", i32(n)}}); };
+  for (int n = 0; n < 200; ++n) {
+    queue("q" + std::to_string(n));
+    bind("x", "q" + std::to_string(n), "", customer(n));
+  }
+  for (int n = 0; n < 200; ++n) {
+    std::vector<QueueUid> reached;
+    RouteCost cost;
+    router.route("x", "", {}, customer(n).encode(), reached, {}, Hold::all, {}, &cost);
+    EXPECT_EQ(reached, std::vector{static_cast<QueueUid>(n + 1)});
+    EXPECT_LT(cost.steps, 10U);
+  }
+}
+
 TEST_F(HeadersTest, Exc11RemovingABindingLeavesTheOthers) {
   constexpr int kCount = 7;
   const auto name = [](int i) { return "q" + std::to_string(i); };
