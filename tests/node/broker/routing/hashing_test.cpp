@@ -215,6 +215,28 @@ TEST_F(HashingTest, Exc15RandomAndLocalRandom) {
   EXPECT_EQ(route("l", ""), Names{}) << "none local: unroutable";
 }
 
+TEST_F(HashingTest, ARandomExchangeExaminesFewOfManyQueuesAndReachesEachLocalOne) {
+  Prng prng(1);
+  int examined = 0;
+  RouterHooks hooks;
+  hooks.random = [&](std::uint64_t bound) { return prng.next() % bound; };
+  hooks.is_local = [&](QueueUid uid) {
+    ++examined;
+    return uid % 2 == 0;
+  };
+  router = VhostRouter(hooks);
+  exchange("l", "x-local-random");
+  for (int n = 1; n <= 100; ++n) {
+    queue("q" + std::to_string(n));
+    bind("l", "q" + std::to_string(n));
+  }
+  std::map<std::string, int> counts;
+  for (int n = 0; n < 5'000; ++n) ++counts[route("l", "").at(0)];
+  EXPECT_LT(examined, 4 * 5'000);
+  EXPECT_EQ(counts.size(), 50U);
+  for (int n = 2; n <= 100; n += 2) EXPECT_NEAR(counts["q" + std::to_string(n)], 100, 50);
+}
+
 TEST_F(HashingTest, Exc15LocalRandomRules) {
   const auto source = exchange_def("x", "x-local-random");
   EXPECT_TRUE(validate_binding(source, binding("x", "q")).has_value());
