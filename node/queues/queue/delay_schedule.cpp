@@ -19,6 +19,17 @@ constexpr Bound<std::size_t> kDecidedAhead{"decided due messages", 512, 1};
 constexpr Millis kClockCheck = 10'000;  // the wall clock may be set
 constexpr Millis kClockLead = 5'000;    // by which a former leader's clock may have been ahead
 
+/// The wall time at which a waiting message leaves. Messages that leave together share two commits,
+/// so those of a long schedule wait for a common time. An exchange that deduplicates holds messages
+/// without a delay, and a released message must not overtake one that is due.
+Millis leaving_time(const DelayIndex& index, const QueueSettings& settings, DelayPlace place) {
+  static constexpr Bound<std::size_t> kPunctualMax{"punctual delayed messages", 100, 2};
+  constexpr Millis kStepMs = 25;
+  const bool is_punctual = index.size() <= kPunctualMax || settings.deduplicates ||
+                           index.first_in(DelayStage::released) != nullptr;
+  return is_punctual ? place.due_ms() : (place.due_ms() + kStepMs - 1) / kStepMs * kStepMs;
+}
+
 }  // namespace
 
 void DelaySchedule::note(const MessageView& m, Position p) {
@@ -47,7 +58,8 @@ void DelaySchedule::move_to(DelayStage stage, DelayPlace place) {
 /// The earliest time wins, so released messages do not hold up those that are due.
 std::optional<Position> DelaySchedule::take_next_due() {
   const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting);
-  if (next != nullptr && next->place.due_ms() > state_.now_wall) next = nullptr;
+  if (next != nullptr && leaving_time(index_, *state_.settings, next->place) > state_.now_wall)
+    next = nullptr;
   if (const DelayIndex::Entry* released = index_.first_in(DelayStage::released)) {
     const auto committed = state_.ledger.returned().find(released->place.position());
     if (!committed || committed->count == 0)
@@ -156,7 +168,7 @@ Millis DelaySchedule::next_due(Millis now) const {
   // A message that is already due needs no timer: a pump is scheduled, or an awaited answer or body
   // will schedule one.
   if (const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting); next && due_.empty())
-    wait = next->place.due_ms() - state_.host.wall_ms();
+    wait = leaving_time(index_, *state_.settings, next->place) - state_.host.wall_ms();
   if (const auto at = lines().next_time()) wait = std::min(wait, *at - now);
   if (wait <= 0 && (state_.waits || under_way() >= kWindow)) wait = kNeverDue;
   if (const auto at = lines().next_slow_time(); at && !is_damaged() && !state_.settings->passive)

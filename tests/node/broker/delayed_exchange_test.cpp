@@ -64,6 +64,23 @@ TEST_F(DelayedExchangeTest, TheInnerTypeMustExist) {
   EXPECT_EQ(declare_delayed("x", type_argument("fanout")), 406);
 }
 
+TEST_F(DelayedExchangeTest, TheMessagesOfALongScheduleLeaveTogetherAndNeverEarly) {
+  ASSERT_EQ(declare_delayed("x", type_argument("fanout")), 0);
+  declare(client, "q");
+  bind(client, "q", "x", "");
+  for (int delay = 400; delay >= 1; --delay) send("x", "", std::to_string(delay), delay);
+  int departures = 0, arrived = 0;
+  for (int now = 1; now <= 250; ++now) {
+    advance(1);
+    const Bodies bodies = bodies_in("q");
+    departures += bodies.empty() ? 0 : 1;
+    for (const std::string& body : bodies) EXPECT_EQ(body, std::to_string(++arrived));
+    EXPECT_LE(arrived, now);
+    EXPECT_GT(arrived, now - 25);
+  }
+  EXPECT_EQ(departures, 10);
+}
+
 TEST_F(DelayedExchangeTest, AMessageIsRoutedWhenItIsDue) {
   ASSERT_EQ(declare_delayed("x", type_argument("topic")), 0);
   for (const char* queue : {"before", "after"}) declare(client, queue);
