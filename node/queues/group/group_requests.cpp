@@ -1,6 +1,7 @@
 // Requests from this node to a replicated queue. They wait for a leader, and each one's
 // PendingRequest says whether it is repeated.
 
+#include <memory>
 #include <utility>
 
 #include "node/queues/group/group_queue.h"
@@ -11,20 +12,22 @@ namespace warren::broker {
 template <class Answer, class Send>
 void GroupQueue::send_to_leader(const PendingRequest& pending, HolderId holder, Send send,
                                 std::function<void(const Answer&)> done) {
-  const auto fail = [done](QueueError error) {
+  // The callbacks below are copied many times, and `done` may hold a whole request.
+  const auto answered = std::make_shared<const decltype(done)>(std::move(done));
+  const auto fail = [answered](QueueError error) {
     Answer failure{};
     failure.error = error;
-    done(failure);
+    (*answered)(failure);
   };
   if (deleted_) return fail(QueueError::gone);
   const auto again = [=, this] {
     pending.is_abandoned() ? fail(QueueError::expired)
-                           : send_to_leader(pending, holder, send, done);
+                           : send_to_leader(pending, holder, send, *answered);
   };
   const auto give_up = [fail] { fail(QueueError::home_down); };
   if (!check_session() || !is_ready_for_requests()) return wait(again, give_up, holder);
   send([=, this](const Answer& answer) {
-    if (answer.error != QueueError::home_down || deleted_) return done(answer);
+    if (answer.error != QueueError::home_down || deleted_) return (*answered)(answer);
     lose_leader();
     pending.is_safe_to_repeat() ? wait(again, give_up, holder) : give_up();
   });
