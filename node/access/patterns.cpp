@@ -71,7 +71,8 @@ struct Patterns::Compiled {
   bool gave_up{false};  ///< once: from then on it gets few steps, or thousands of names would take seconds
 };
 
-/// What every match of this owner shares.
+/// What every match of this owner shares. The first match makes it, because its stack costs a system
+/// call, and many owners never match anything.
 struct Patterns::Machine {
   pcre2_match_context* context{pcre2_match_context_create(nullptr)};
   pcre2_match_data* match{pcre2_match_data_create(1, nullptr)};
@@ -92,7 +93,7 @@ struct Patterns::Machine {
 };
 
 Patterns::Patterns(std::size_t capacity, std::uint32_t match_limit)
-    : capacity_(capacity == 0 ? 1 : capacity), match_limit_(match_limit), machine_(std::make_unique<Machine>()) {}
+    : capacity_(capacity == 0 ? 1 : capacity), match_limit_(match_limit) {}
 Patterns::~Patterns() = default;
 
 Result<void> check_pattern(std::string_view pattern) {
@@ -124,6 +125,7 @@ Patterns::Compiled* Patterns::find_or_compile(std::string_view pattern) {
 Result<bool> Patterns::search(std::string_view pattern, std::string_view subject) {
   Compiled* compiled = find_or_compile(pattern);
   if (!compiled->code) return make_error(Errc::invalid_argument, compiled->problem);
+  if (!machine_) machine_ = std::make_unique<Machine>();
   pcre2_set_match_limit(machine_->context, compiled->gave_up ? match_limit_ / kSlower : match_limit_);
   const int found =
       pcre2_match(compiled->code.get(), reinterpret_cast<PCRE2_SPTR>(subject.data()),

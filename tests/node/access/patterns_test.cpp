@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <fstream>
+#include <vector>
+
 namespace warren::access {
 namespace {
 
@@ -16,6 +19,17 @@ TEST(Patterns, search_is_unanchored_and_bytewise) {
   EXPECT_TRUE(patterns.matches("(?i)ABC", "xabcx"));
   EXPECT_TRUE(patterns.matches("^\xff.$", "\xff\xfe"));
   EXPECT_TRUE(patterns.matches(std::string("a\0b", 3), std::string_view("xa\0bx", 5)));
+}
+
+TEST(Patterns, an_owner_that_matches_nothing_maps_no_stack) {
+  const auto mapped_pages = [] {
+    std::size_t pages = 0;
+    std::ifstream("/proc/self/statm") >> pages;
+    return pages;
+  };
+  const std::size_t before = mapped_pages();
+  const std::vector<Patterns> owners(4'000);
+  EXPECT_LT(mapped_pages(), before + 32 * owners.size());
 }
 
 TEST(Patterns, a_bad_pattern_is_an_error_with_its_place) {
