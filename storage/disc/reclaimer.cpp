@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <span>
 #include <utility>
 
 namespace warren::storage {
@@ -17,6 +18,19 @@ namespace {
 std::uint64_t creation_limit(std::chrono::milliseconds age) {
   const auto then = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now() - age);
   return static_cast<std::uint64_t>(std::max<std::int64_t>(then + 1, 0));
+}
+
+/// RocksDB copies and checks the list of all files for each change, so the deletions share one.
+rocksdb::Status delete_body_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
+                                  std::span<const ReclaimStep> steps) {
+  if (steps.empty()) return rocksdb::Status::OK();
+  std::vector<std::string> keys;
+  for (const ReclaimStep& step : steps)
+    for (const std::uint64_t number : {step.first, step.last}) keys.push_back(log_key(kBodyGroup, number));
+  const std::vector<rocksdb::Slice> ends(keys.begin(), keys.end());
+  std::vector<rocksdb::RangePtr> ranges;
+  for (std::size_t n = 0; n < ends.size(); n += 2) ranges.emplace_back(&ends[n], &ends[n + 1]);
+  return rocksdb::DeleteFilesInRanges(&db, &family, ranges.data(), ranges.size());
 }
 
 }  // namespace
@@ -272,11 +286,13 @@ std::size_t Reclaimer::reclaim_bodies(ReclaimRound round) {
   const ReclaimPlan plan = body_tables_.plan(floors, is_gone, round, creation_limit(kBodyPurgeFactor * times_.purge_age));
   // The files that these steps leave may be small enough to be merged.
   if (plan.has_deferred || !plan.steps.empty()) seen_changes_ = 0;
-  std::size_t done = 0;
-  for (const ReclaimStep& step : plan.steps) {
-    const File file{log_key(kBodyGroup, step.first), log_key(kBodyGroup, step.last), step.live_bytes};
-    const rocksdb::Slice first = file.smallest, last = file.largest;
-    const auto status = step.deletes ? rocksdb::DeleteFilesInRange(&db_, family, &first, &last) : compact(*family, file);
+  const auto rewrites = std::ranges::partition_point(plan.steps, &ReclaimStep::deletes);
+  const std::span deletions(plan.steps.begin(), rewrites);
+  const auto deleted = delete_body_files(db_, *family, deletions);
+  std::size_t done = deleted.ok() ? deletions.size() : 0;
+  if (!note_outcome(deleted)) return done;
+  for (const ReclaimStep& step : std::span(rewrites, plan.steps.end())) {
+    const auto status = compact(*family, {log_key(kBodyGroup, step.first), log_key(kBodyGroup, step.last), step.live_bytes});
     done += status.ok() ? 1 : 0;
     if (!note_outcome(status)) break;
   }

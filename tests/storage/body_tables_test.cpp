@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "base/prng.h"
+#include "base/varint.h"
 #include "storage/disc/rescue_store.h"
 #include "tests/storage/disc_support.h"
 
@@ -123,6 +124,24 @@ TEST_F(BodyTablesTest, OneOldMessagePinsOnlyItself) {
   EXPECT_TRUE(reclaims_until([this] { return stored_bodies() == 1; }));
   reopen(path_);
   EXPECT_TRUE(is_whole(1, 2));
+}
+
+TEST_F(BodyTablesTest, DeadFilesGoWithOneChangeOfTheManifest) {
+  fill(3);
+  const std::set<std::string> dead = tables_with();
+  fill(1);  // The newest file may still be in level 0.
+  consume(1, kQueues);
+  EXPECT_TRUE(reclaims_until([this] { return tables_with().empty(); }));
+  // One record lists its deleted files in a row, each as a tag, its level and its number.
+  std::string deletions;
+  for (const std::string& table : dead) {
+    deletions += "\x06\x01";
+    put_varint(deletions, std::stoull(std::filesystem::path(table).stem().string()));
+  }
+  std::string manifests;
+  for (const auto& [file, size] : file_sizes(path_))
+    if (file.filename().string().starts_with("MANIFEST")) manifests += content(file.string());
+  EXPECT_NE(manifests.find(deletions), std::string::npos);
 }
 
 TEST_F(BodyTablesTest, SmallWaitingMessagesDoNotPinTheLargeOnesBetweenThem) {
