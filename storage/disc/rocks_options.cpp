@@ -1,6 +1,7 @@
 #include "storage/disc/rocks_options.h"
 
 #include "base/crc32c.h"
+#include "base/plumbing/crc32c_combine.h"
 #include "storage/disc/bodies/compression_probe.h"
 #include "storage/disc/table_census.h"
 
@@ -182,6 +183,12 @@ __attribute__((visibility("default"))) std::uint32_t Extend(std::uint32_t crc, c
                                                             std::size_t n);
 std::uint32_t Extend(std::uint32_t crc, const char* data, std::size_t n) {
   return warren::crc32c(crc, {data, n});
+}
+// Each record of the write-ahead log needs this once. RocksDB's own takes 3,600 instructions.
+__attribute__((visibility("default"))) std::uint32_t Crc32cCombine(std::uint32_t first, std::uint32_t second,
+                                                                   std::size_t second_size);
+std::uint32_t Crc32cCombine(std::uint32_t first, std::uint32_t second, std::size_t second_size) {
+  return warren::combine_crc32c(first, second, second_size);
 }
 }  // namespace rocksdb::crc32c
 
