@@ -47,10 +47,11 @@ rocksdb::ColumnFamilyOptions small_family(const std::shared_ptr<rocksdb::Cache>&
 }
 
 /// A group's record, whose key is one letter and its uid, is written again with each of its appends.
+/// So are the rows of the store's history, whose keys are shorter.
 rocksdb::ColumnFamilyOptions hard_state_family(const std::shared_ptr<rocksdb::Cache>& cache,
                                                std::size_t write_buffer) {
   auto out = small_family(cache, write_buffer);
-  out.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(9));
+  out.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(9));
   return out;
 }
 
