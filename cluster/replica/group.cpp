@@ -233,7 +233,9 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   // A group of one member sends nothing, and has no timer that would empty its cache later.
   const bool wanted = cache_.bytes() > kTiny && !core_->config().single() &&
                       context_.cached_bytes <= context_.options.all_caches_bytes;
-  const std::uint64_t keep = wanted ? context_.options.cache_bytes : 0;
+  std::uint64_t keep = wanted ? context_.options.cache_bytes : 0;
+  // An eviction moves all entries that stay, so a full cache makes room for many turns at once.
+  if (cache_.bytes() > keep) keep -= keep / 8;
   Index evictable = std::min(core_->applied_index(), core_->durable_index());
   if (cache_.bytes() > context_.options.cache_bytes && core_->role() == raft::Role::leader)
     evictable = context_.held_body.evictable(cache_, evictable,

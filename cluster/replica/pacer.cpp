@@ -164,6 +164,7 @@ void Pacer::run() {
     group->pacing.due_ms = kNever;
     on_timer(*group, now);
   }
+  if (!lines_.has_ready(now)) return;
   for (std::size_t work = 0; work < kKindsOfWork; ++work) admit(static_cast<Work>(work), now);
 }
 

@@ -118,7 +118,9 @@ std::string row_key(storage::GroupUid uid, std::string_view key) {
 }
 
 std::string encode_record(const GroupRecord& record) {
+  constexpr std::size_t kUsualBytes = 192;
   std::string bytes;
+  bytes.reserve(kUsualBytes);
   ByteWriter out(bytes);
   const raft::Index held_to = record.staged ? record.staged->held_to : 0;
   std::uint8_t version = !record.terms.empty() ? kTermsVersion : record.bare_to != 0 ? kBareVersion : kRecordVersion;

@@ -16,7 +16,9 @@ constexpr std::uint8_t kHistoryVersion = 1;
 
 template <class Write>
 void put_history_row(storage::WriteBatch& batch, std::string_view key, const Write& write) {
+  constexpr std::size_t kUsualBytes = 64;
   std::string value;
+  value.reserve(kUsualBytes);
   ByteWriter out(value);
   out.u8(kHistoryVersion);
   write(out);
