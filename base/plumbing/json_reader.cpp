@@ -103,13 +103,15 @@ std::uint64_t JsonReader::number() const { return exact_number<std::uint64_t>("a
 
 std::vector<JsonReader> JsonReader::items(std::size_t most) const {
   std::vector<JsonReader> items;
-  if (!exists() || !value_->is_array())
+  if (!exists() || !value_->is_array()) {
     reject("an array");
-  else if (value_->get_array().size() > most)
+  } else if (value_->get_array().size() > most) {
     reject(fmt::format("an array of at most {} items", most));
-  else
+  } else {
+    items.reserve(value_->get_array().size());
     for (const boost::json::value& item : value_->get_array())
-      items.push_back({&item, fmt::format("{}[{}]", path_, items.size()), fault_});
+      items.push_back({&item, path_ + '[' + std::to_string(items.size()) + ']', fault_});
+  }
   return items;
 }
 
