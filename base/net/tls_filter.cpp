@@ -177,16 +177,18 @@ bool TlsFilter::encrypt(std::string_view plain) {
 
 bool TlsFilter::encrypt(const Rope& message) {
   std::array<char, kRecordMax> record;  // small pieces share a record
-  std::size_t filled = 0;
+  std::size_t filled = 0, left = message.size();
   bool good = true;
   const auto seal = [&](const char* bytes, std::size_t size) {
     good = good && encrypt(std::string_view(bytes, size));
   };
   message.each(0, [&](std::string_view piece) {
+    left -= piece.size();
     while (!piece.empty()) {
-      if (filled == 0 && piece.size() >= record.size()) {
-        seal(piece.data(), record.size());
-        piece.remove_prefix(record.size());
+      if (filled == 0 && (piece.size() >= record.size() || left == 0)) {
+        const std::size_t size = std::min(piece.size(), record.size());
+        seal(piece.data(), size);
+        piece.remove_prefix(size);
         continue;
       }
       const std::size_t n = piece.copy(record.data() + filled, record.size() - filled);

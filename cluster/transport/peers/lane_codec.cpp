@@ -104,8 +104,13 @@ Rope LaneWriter::next(std::array<std::size_t, kLanes>& taken, Rope spare, std::s
   std::array<std::size_t, kLanes> before{};
   std::size_t left = most;
   for (std::size_t lane = 0; lane < kLanes; ++lane) before[lane] = lanes_[lane].bytes;
-  for (std::size_t lane = 0; lane < kLanes; ++lane)
-    left -= std::min(left, put(lane, std::max(kShare[lane] * most / kMessageBytes, kChunkMinBytes), message));
+  for (std::size_t lane = 0; lane < kLanes; ++lane) {
+    if (lanes_[lane].frames.empty()) continue;
+    // A lane that is alone gets one chunk instead of two, because TLS copies the bytes around each head.
+    const bool is_alone = lanes_[lane].frames.size() == waiting_;
+    const std::size_t share = is_alone ? left : kShare[lane] * most / kMessageBytes;
+    left -= std::min(left, put(lane, std::max(share, kChunkMinBytes), message));
+  }
   for (std::size_t lane = 0; lane < kLanes && left >= kChunkMinBytes; ++lane)
     left -= std::min(left, put(lane, left, message));
   for (std::size_t lane = 0; lane < kLanes; ++lane) taken[lane] = before[lane] - lanes_[lane].bytes;

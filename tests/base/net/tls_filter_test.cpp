@@ -74,6 +74,24 @@ TEST_F(TlsFromSocketTest, ATurnKeepsItsLimitAndLeavesNoWholeRecordUnread) {
   }
 }
 
+TEST_F(TlsFromSocketTest, ThePiecesOfARopeArriveInTheFewestRecords) {
+  constexpr std::size_t kRecord = TlsFilter::kRecordMax, kRecordOverhead = 22;
+  std::string body(40'000, '\0');
+  for (std::size_t i = 0; i < body.size(); ++i) body[i] = static_cast<char>(i % 251);
+  for (const std::size_t head : {0U, 9U, 16'384U})
+    for (const std::size_t size : {1U, 16'375U, 16'384U, 40'000U})
+      for (const std::size_t tail : {0U, 5U}) {
+        Rope rope(std::string(head, 'h'));
+        rope.share(std::string_view(body).substr(0, size), nullptr);
+        rope.text().append(tail, 't');
+        ASSERT_TRUE(sender.encrypt(rope));
+        const std::size_t records = (rope.size() + kRecord - 1) / kRecord;
+        EXPECT_EQ(sender.outgoing().size(), rope.size() + records * kRecordOverhead);
+        ASSERT_TRUE(receiver.decrypt(std::exchange(sender.outgoing(), {}), text));
+        EXPECT_TRUE(std::exchange(text, {}) == std::move(rope).flat()) << head << ' ' << size;
+      }
+}
+
 TEST_F(TlsFromSocketTest, AnEmptySocketDiffersFromAClosedOne) {
   SocketInput empty(ends[1], 100), closed(ends[1], 100);
   EXPECT_TRUE(read_all(empty));

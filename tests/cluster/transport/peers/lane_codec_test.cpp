@@ -109,6 +109,15 @@ TEST(LaneCodec, ConsensusPassesALargeQueueFrame) {
   EXPECT_EQ(frames[0].bytes, "vote");
 }
 
+TEST(LaneCodec, ALaneThatIsAloneFillsAWriteWithOneChunk) {
+  constexpr std::size_t kHeadBytes = 9;
+  LaneWriter writer;
+  std::array<std::size_t, kLanes> taken{};
+  writer.add(Lane::consensus, Rope(std::string(1 << 20, 'c')));
+  EXPECT_EQ(writer.next(taken).size(), kHeadBytes + kMessageBytes);
+  EXPECT_EQ(taken[static_cast<std::size_t>(Lane::consensus)], kMessageBytes);
+}
+
 TEST(LaneCodec, NoLaneStarvesAnother) {
   LaneWriter writer;
   std::array<std::size_t, kLanes> taken{};
