@@ -58,6 +58,12 @@ def process_seconds(pid):
     return time.clock_gettime((~pid << 3) | 2)
 
 
+def tool_seconds():
+    """The CPU time of the child processes that have ended. While a row is timed, only tools end."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
 class MeasuredBroker:
     """Runs until `stack` closes. The `installation` is Warren's programs, or the folder of RabbitMQ."""
 

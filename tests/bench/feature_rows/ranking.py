@@ -8,9 +8,10 @@ from trial import Cost, Row
 LEAST_RATIO, MOST_GROWTH = 2, 2
 UNITS_OF_BATCHES = ("message", "KiB", "queue")
 LEGEND = """
-A cost is the CPU time of all nodes in µs, at the usual size and at ten times that size. It has a `~` if
-the idle broker would have used most of that time. The ratio divides the reference by Warren's cost, at the
-size at which that is worse. The growth divides Warren's second cost by its first."""
+A cost is the CPU time of all nodes and of the tool in µs, at the usual size and at ten times that size.
+The nodes' share of a tool's cost follows in brackets. A `~` says that the idle nodes would have used most
+of their time. The ratio divides the reference by Warren's cost, at the size at which that is worse. The
+growth divides Warren's second cost by its first, or the nodes' shares if those grow more."""
 
 
 def number(value):
@@ -18,8 +19,13 @@ def number(value):
     return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
 
 
+def cell(cost):
+    of_broker = "~" * cost.is_rough + number(cost.broker_microseconds)
+    return f"{number(cost.microseconds)} ({of_broker})" if cost.has_tool else of_broker
+
+
 def cells(costs):
-    return " · ".join("~" * cost.is_rough + number(cost.microseconds) for cost in costs)
+    return " · ".join(map(cell, costs))
 
 
 def yardstick(row):
@@ -43,7 +49,10 @@ class Line:
 
     @property
     def growth(self):
-        return self.ours[1].microseconds / self.ours[0].microseconds
+        """The start of a tool costs the same at each size, and must not hide the growth in the broker."""
+        usual, large = self.ours
+        return max(large.microseconds / usual.microseconds,
+                   large.broker_microseconds / usual.broker_microseconds)
 
     def __str__(self):
         def marked(value, misses_aim):

@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable
 
 import amqp_wire
-from measured_broker import PATIENCE_S, until
+from measured_broker import PATIENCE_S, tool_seconds, until
 
 PARTS = 3
 EVERYTHING = {"configure": ".*", "write": ".*", "read": ".*"}
@@ -75,7 +75,10 @@ class Awaited:
             raise AssertionError("a message has arrived that was not sent, or has arrived too often")
 
 
-Sample = collections.namedtuple("Sample", "operations cpu_s idle_s")
+class Sample(collections.namedtuple("Sample", "operations cpu_s idle_s tool_s")):
+    @property
+    def broker_s(self):
+        return max(self.cpu_s - self.idle_s, self.cpu_s / 10)
 
 
 class Cost:
@@ -91,10 +94,19 @@ class Cost:
 
     @property
     def microseconds(self):
-        return 1e6 * self._median(lambda one: max(one.cpu_s - one.idle_s, one.cpu_s / 10) / one.operations)
+        return 1e6 * self._median(lambda part: (part.broker_s + part.tool_s) / part.operations)
+
+    @property
+    def broker_microseconds(self):
+        return 1e6 * self._median(lambda part: part.broker_s / part.operations)
+
+    @property
+    def has_tool(self):
+        return any(sample.tool_s for sample in self.samples)
 
     @property
     def is_rough(self):
+        """Whether the idle broker would have used most of the broker's share."""
         return self._median(lambda part: part.cpu_s - 2 * part.idle_s) < 0
 
 
@@ -122,11 +134,11 @@ class Trial(contextlib.ExitStack):
             yield
 
     def _clocks(self):
-        return self.broker.cpu_seconds(), time.monotonic()
+        return self.broker.cpu_seconds(), tool_seconds(), time.monotonic()
 
     def _add_sample(self, operations, began):
-        cpu_s, seconds = (now - then for now, then in zip(self._clocks(), began))
-        self.cost.samples.append(Sample(operations, cpu_s, self.broker.idle_share * seconds))
+        cpu_s, tool_s, seconds = (now - then for now, then in zip(self._clocks(), began))
+        self.cost.samples.append(Sample(operations, cpu_s, self.broker.idle_share * seconds, tool_s))
 
     @contextlib.contextmanager
     def timed(self, operations):
