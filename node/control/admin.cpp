@@ -20,6 +20,7 @@
 #include "node/control/definitions/admin_definitions.h"
 #include "node/control/rebalance/admin_rebalance.h"
 #include "node/control/federation/admin_federation.h"
+#include "node/control/messages/peek.h"
 #include "node/control/migration/admin_migration.h"
 #include "node/control/repair/faulty_queues.h"
 #include "node/control/resources/publisher_waits.h"
@@ -109,6 +110,7 @@ const AdminTable& admin_methods() {
     add_damage_methods(all);
     add_fault_methods(all);
     add_explain_methods(all);
+    add_peek_methods(all);
     add_wait_methods(all);
     add_thread_methods(all);
     add_message_methods(all);
