@@ -172,14 +172,28 @@ void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::
   answer_unserved(call, def, text, reasons);
 }
 
-/// Chooses the node to ask when this node has no replica and does not know the term: the leader, or
-/// else any node with a replica.
-const metadata::MemberDef* node_with_copy(const AdminCall& call, const QueueDef& def) {
-  std::uint64_t there = call.broker().queues().leader_of(def.uid);
-  if (is_away(call, there)) there = 0;
-  for (const std::uint64_t id : def.replicas)
-    if (there == 0 && !is_away(call, id) && raft::NodeId(id) != call.app->group()->self())
-      there = id;
+/// The member whose replica knows more about a queue's leader than this node's; 0 if there is none.
+std::uint64_t better_informed_copy(const AdminCall& call, const QueueDef& def) {
+  const std::uint64_t announced = call.broker().queues().leader_of(def.uid);
+  const raft::Core* core = call.app->group()->replica().core(def.uid);
+  const bool knows_members = core != nullptr && !core->config().voters.empty();
+  // An elected leader serves no clients until a majority has its first entry, and only its node
+  // knows what that is waiting for.
+  if (knows_members && core->leader() != raft::kNoNode) return core->leader().value;
+  // A new copy may hear from its leader later than this node's clients do.
+  if (announced != 0 && !is_away(call, announced)) return announced;
+  if (knows_members) return 0;
+  const auto other = std::ranges::find_if(def.replicas, [&call](std::uint64_t id) {
+    return !is_away(call, id) && raft::NodeId(id) != call.app->group()->self();
+  });
+  return other == def.replicas.end() ? 0 : *other;
+}
+
+/// Returns null if this node must explain the queue itself.
+const metadata::MemberDef* node_to_ask(const AdminCall& call, const QueueDef& def,
+                                       bool is_reachable) {
+  if (call.flag("asked")) return nullptr;
+  const std::uint64_t there = def.moves() ? better_informed_copy(call, def) : is_reachable ? def.home : 0;
   return there == call.app->group()->self().value ? nullptr
                                                   : call.broker().catalogue().find_member(there);
 }
@@ -242,31 +256,16 @@ void explain_queue(AdminCall& call) {
   const QueueDef& def = *known;  // the endpoint's definition may have stale replicas
   if (call.broker().queues().faults().is_out_of_service(def.uid))
     return answer_unserved(call, def, "is out of service after an internal fault", {});
-  const bool asked = call.flag("asked");
-  const auto* home = call.broker().catalogue().find_member(
-      def.moves() ? call.broker().queues().leader_of(def.uid) : def.home);
+  if (const auto* node = node_to_ask(call, def, queue->reachable()))
+    return explain_there(call, node->name, def.uid);
   std::string copies;
   if (def.moves()) {
     const raft::Core* core = call.app->group()->replica().core(def.uid);
-    if (core == nullptr ||
-        core->config().voters.empty()) {  // a copy that is being filled knows no members yet
-      if (const auto* node = node_with_copy(call, def); node != nullptr && !asked)
-        return explain_there(call, node->name, def.uid);
-      return explain_leaderless(call, def, core);
-    }
-    // An elected leader serves no clients until a majority has its first entry, and only its node
-    // knows what that is waiting for.
-    const auto* elected = call.broker().catalogue().find_member(core->leader().value);
-    if (core->role() == raft::Role::leader && !core->effective())
-      return explain_leaderless(call, def, core);
-    if (elected != nullptr && elected != home && core->role() != raft::Role::leader && !asked)
-      return explain_there(call, elected->name, def.uid);
-    // A new copy may hear from its leader later than this node's clients do.
-    const std::uint64_t announced = call.broker().queues().leader_of(def.uid);
-    if (home != nullptr && core->leader() == raft::kNoNode && !asked && !is_away(call, announced) &&
-        raft::NodeId(announced) != call.app->group()->self())
-      return explain_there(call, home->name, def.uid);
-    if (home == nullptr || core->leader() == raft::kNoNode)
+    const auto* home =
+        call.broker().catalogue().find_member(call.broker().queues().leader_of(def.uid));
+    // A copy that is being filled knows no members yet.
+    if (home == nullptr || core == nullptr || core->config().voters.empty() ||
+        core->leader() == raft::kNoNode || (core->role() == raft::Role::leader && !core->effective()))
       return explain_leaderless(call, def, core);
     copies = fmt::format("; led by {}, term {}, {}", home->name, core->term(),
                          copies_text(def.replicas.size()));
@@ -279,8 +278,6 @@ void explain_queue(AdminCall& call) {
       AdminCall again = call;  // The queue has moved or ended meanwhile.
       explain_queue(again);
     });
-  if (home != nullptr && queue->reachable() && !asked)
-    return explain_there(call, home->name, def.uid);
   answer_unserved(call, def, "cannot be asked", {call.broker().home_down_text(def)});
 }
 
