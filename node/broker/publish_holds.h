@@ -73,6 +73,7 @@ class PublishHolds {
   std::vector<Listed> list() const;
   /// The stored bytes of a virtual host in the whole cluster.
   std::uint64_t stored_bytes(std::string_view vhost) const;
+  QueueSizes& sizes() { return sizes_; }
 
  private:
   using Holds = std::map<metadata::QueueUid, Hold>;

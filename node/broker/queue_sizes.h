@@ -1,6 +1,6 @@
 #pragma once
-// Measures the queues of this node whose contents have changed, and adds up the stored bytes of
-// each virtual host. An idle queue costs nothing.
+// Measures the queues of this node whose contents have changed, and adds up the stored bytes, the
+// messages and the consumers of each virtual host. An idle queue costs nothing.
 
 #include <cstddef>
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "cluster/metadata/types.h"
@@ -16,6 +17,12 @@
 namespace warren::broker {
 
 class Broker;
+class ServedQueue;
+
+struct VhostCounts {
+  std::uint64_t ready{0}, unacked{0}, consumers{0};
+  bool operator==(const VhostCounts&) const = default;
+};
 
 /// Owner: PublishHolds.
 class QueueSizes {
@@ -34,20 +41,31 @@ class QueueSizes {
   /// The stored bytes of the queues that this node serves. Copies on other nodes do not count.
   const ByVhost& by_vhost() const { return by_vhost_; }
 
+  /// Counts a few of the queues above `after` that may have changed since they were measured, and
+  /// advances `after`. Returns false after the last; counts_of() is then exact.
+  bool recount_some(metadata::QueueUid& after);
+  VhostCounts counts_of(std::string_view vhost) const;
+
  private:
+  using CountsByVhost = std::map<std::string, VhostCounts, std::less<>>;
   struct Share {
-    ByVhost::iterator vhost;
+    ByVhost::iterator vhost;  ///< unless `bytes` is 0
     std::uint64_t bytes{0};
+    CountsByVhost::iterator counted_in;  ///< unless `counts` are 0
+    VhostCounts counts;
   };
 
   QueueSize measure(metadata::QueueUid queue);
+  QueueStats add_share(const ServedQueue& queue);
   void remove_share(metadata::QueueUid queue);
 
   Broker& broker_;
   std::set<metadata::QueueUid> changed_;
+  std::set<metadata::QueueUid> unreporting_;  // the queues that do not report each change
   metadata::QueueUid measured_to_{0};
   std::size_t visited_consumers_{0};
   ByVhost by_vhost_;                            // no sum is 0
+  CountsByVhost counts_;                        // no sum is 0
   std::map<metadata::QueueUid, Share> shares_;  // no share is 0
 };
 

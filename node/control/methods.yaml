@@ -63,13 +63,16 @@ listings:
     result: queue_name channel_pid consumer_tag ack_required prefetch_count active activity_status arguments + vhost,
       channel_name, user, exclusive, node (of the client)
   list_nodes:
+    arguments: '`for` (`nodes`, `overview` or `vhosts`, to get only the parts that this route shows), `vhost` (the only one
+      to add up)'
     result: 'a row per member, as `/api/nodes` of the HTTP API, + listeners, totals{leaders{leaderless[] leaderless_count
-      change_ages unlisted_change_age}, age_ms (of sums from a sample), vhosts{vhost→messages_ready messages_unacknowledged
+      change_ages unlisted_change_age}, age_ms (of sums that 0.8 takes from a sample), vhosts{vhost→messages_ready messages_unacknowledged
       consumers connections channels} message_stats churn_rates}; of a member that does not answer name, type, running:
       false, and stopped_at (ms) after an orderly stop'
   list_users:
     result: user tags[]
   list_vhosts:
+    arguments: '`only` (a name)'
     result: name description tags[] default_queue_type protected_from_deletion tracing stored_bytes cluster_state(object
       node→state) metadata(object) counts(only if `stored_bytes` is `estimated` or `unknown`)
   list_permissions:

@@ -202,3 +202,28 @@ def test_default_settings_follow_the_level_and_commands(env):
     eq(setting(node, "%2F/s", "max-age"), ["2h", "command", "argument"])
     node.ctl("set_policy", "five", "^q$", '{"replicas": 5}')
     until(lambda: setting(node, "%2F/q", "replicas") == [5, "policy"], "the new number of copies")
+
+
+@case(**OURS)
+def test_the_sums_of_a_virtual_host_follow_each_change_at_once(env):
+    vhost = env.vhost()
+    channel = env.ch(vhost=vhost)
+
+    def sums():
+        alone = get(env.node, f"vhosts/{vhost}")
+        listed = next(row for row in get(env.node, "vhosts") if row["name"] == vhost)
+        counts = [(row["messages_ready"], row["messages_unacknowledged"]) for row in (alone, listed)]
+        eq(*counts)
+        return counts[0]
+
+    channel.confirm()
+    for name, arguments in (("q", {}), ("s", STREAM)):
+        channel.declare(name, arguments, durable=True)
+        channel.publish_confirmed("", name)
+    eq(sums(), (2, 0))
+    channel.get("q")
+    eq(sums(), (1, 1))
+    channel.publish_confirmed("", "s")
+    eq(sums(), (2, 1))
+    channel.delete("s")
+    eq(sums(), (0, 1))

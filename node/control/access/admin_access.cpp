@@ -245,7 +245,10 @@ void done_with_stored_bytes(AdminCall& call, std::string_view column, bool is_ex
 void list_vhosts(AdminCall& call) {
   const broker::StoredBytes stored_bytes(call.broker());
   bool is_exact = true;
-  for (const auto& [name, vhost] : call.broker().catalogue().vhosts()) {
+  const auto& all = call.broker().catalogue().vhosts();
+  const auto chosen = call.args.contains("only") ? all.equal_range(call.text("only")) : std::pair(all.begin(), all.end());
+  for (auto at = chosen.first; at != chosen.second; ++at) {
+    const auto& [name, vhost] = *at;
     const auto& def = vhost.def;
     const std::string& node = call.node.settings().node_name;
     json::object facts{{"description", def.description}, {"tags", strings_json(def.tags)}};

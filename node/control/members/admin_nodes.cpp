@@ -13,6 +13,7 @@
 #include "cluster/metadata/zones.h"
 #include "node/app/maintenance.h"
 #include "node/broker/client.h"
+#include "node/broker/publish_holds.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
@@ -38,6 +39,18 @@ json::array exchange_types() {
 }
 
 using Sums = std::map<std::string, VhostSums>;
+
+/// The parts of a row that a caller needs. Without the argument `for`, it gets all of them.
+struct NodeRowParts {
+  explicit NodeRowParts(std::string_view use)
+      : own_figures(use != "overview" && use != "vhosts"),
+        overview(use != "nodes" && use != "vhosts"),
+        vhosts(use != "nodes") {}
+
+  bool own_figures;
+  bool overview;  ///< the listeners, the clients of each virtual host, and the rates of churn
+  bool vhosts;
+};
 
 /// The sums are given by vhost, because a user may not see every vhost.
 json::object vhosts_json(const AdminCall& call, const Sums& sums, const Rates& rates) {
@@ -66,19 +79,20 @@ json::object vhosts_json(const AdminCall& call, const Sums& sums, const Rates& r
   return out;
 }
 
-json::object totals(const AdminCall& call, const Sums& sums, const Rates& rates) {
+json::object totals(const AdminCall& call, const Sums& sums, const NodeRowParts& parts) {
   const broker::Broker& broker = call.broker();
-  const auto& all = broker.totals.messages;
-  const auto done = values_of(all);
-  json::object stats, churn;
+  const Rates rates(call);
+  json::object out;
+  out["vhosts"] = vhosts_json(call, sums, rates);
+  out["leaders"] = leader_view_json(
+      leader_view(broker.queues().leaderless(), broker.failovers(), broker.wall_ms()));
+  if (!parts.overview) return out;
+  const auto done = values_of(broker.totals.messages);
+  json::object& stats = out["message_stats"].emplace_object();
   for (const auto& column : MessageColumns::stats) stats[column.name] = done[column.at];
-  rates.put(churn, NodeColumns::churn, values_of(call.node),
+  rates.put(out["churn_rates"].emplace_object(), NodeColumns::churn, values_of(call.node),
             rates.wanted() ? &rates.sampler()->node() : nullptr, RangeOf::msg_rates);
-  return {{"vhosts", vhosts_json(call, sums, rates)},
-          {"leaders", leader_view_json(leader_view(broker.queues().leaderless(), broker.failovers(),
-                                                   broker.wall_ms()))},
-          {"message_stats", std::move(stats)},
-          {"churn_rates", std::move(churn)}};
+  return out;
 }
 
 json::array cluster_links(Node& node) {
@@ -124,28 +138,31 @@ json::object long_turns_json(const LongTurns& turns) {
   return out;
 }
 
-json::object node_row(const AdminCall& call, const Sums& sums) {
+json::array web_contexts(const Node& node) {
+  json::array out;
+  for (const auto& plugin : node.plugin_listeners)
+    out.push_back(json::object{{"node", node.settings().node_name},
+                               {"description", "RabbitMQ Management"},
+                               {"path", "/"},
+                               {"ip", plugin.interface},
+                               {"protocol", plugin.protocol},
+                               {"ssl_opts", json::array{}},
+                               {"port", std::to_string(plugin.port)}});
+  return out;
+}
+
+json::object own_figures(const AdminCall& call) {
   Node& node = call.node;
   const auto& settings = node.settings();
   call.app->check_resources();  // just after startup, nothing has been measured yet
   auto& monitor = call.app->monitor();
   rlimit files{};
   getrlimit(RLIMIT_NOFILE, &files);
-  json::array cut, contexts;
+  json::array cut;
   for (const auto& peer : node.cluster().net().states())
     if (!peer.up) cut.push_back(json::value(peer.peer.node_name));
-  for (const auto& plugin : node.plugin_listeners)
-    contexts.push_back(json::object{{"node", settings.node_name},
-                                    {"description", "RabbitMQ Management"},
-                                    {"path", "/"},
-                                    {"ip", plugin.interface},
-                                    {"protocol", plugin.protocol},
-                                    {"ssl_opts", json::array{}},
-                                    {"port", std::to_string(plugin.port)}});
   json::object row{
-      {"name", settings.node_name},
       {"type", node.local_state().type().name()},
-      {"running", true},
       {"os_pid", std::to_string(getpid())},
       {"uptime", node.uptime_ms()},
       {"mem_limit", monitor.memory_limit()},
@@ -162,19 +179,16 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
       {"net_ticktime", settings.cluster.net_ticktime_ms / 1000},
       {"enabled_plugins", strings_json(node.running_plugins())},
       {"applications", applications(node)},
-      {"exchange_types", exchange_types()},
       {"auth_mechanisms", mechanisms(call.broker())},
       {"log_files", strings_json(node.log().places())},
       {"db_dir", settings.data_dir},
       {"config_files", strings_json(node.config().files())},
       {"cluster_links", cluster_links(node)},
-      {"contexts", std::move(contexts)},
       {"rates_mode", settings.http.rates_mode},
       {"being_drained", call.app->maintenance().draining()},
       {"standing", call.app->group()->standings().of(call.app->group()->self()).name()},
       {"queues_led", call.broker().queues().served().size()},
-      {"long_turns", long_turns_json(node.loop().long_turns())},
-      {"listeners", listeners_json(node)}};
+      {"long_turns", long_turns_json(node.loop().long_turns())}};
   const Rates rates(call);
   const Track* track = rates.wanted() ? &rates.sampler()->node() : nullptr;
   const auto values = values_of(node);
@@ -200,61 +214,85 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
   if (const std::int64_t syncs = values[NodeColumns::io_sync_count]; syncs > 0)
     row["io_sync_avg_time"] =
         call.app->committer().sync_times()->sum_s() * 1000 / static_cast<double>(syncs);
-  row["totals"] = totals(call, sums, rates);
   if (const auto* self = call.broker().catalogue().find_member(call.app->group()->self().value))
     if (const auto zone = metadata::zone_of(*self); !zone.empty()) row["zone"] = zone;
   return row;
 }
 
-/// Adds up all queues and clients in slices. With very many, the sampler's recent sums are used
-/// instead.
-void list_nodes(AdminCall& call) {
-  constexpr std::size_t kAddedUp = 5000;
-  struct Work {
-    Sums sums;
-    metadata::Walk<metadata::QueueUid> queues;
-    metadata::Walk<std::uint64_t> sessions;
-    metadata::Walk<std::string> vhosts;
-    bool queues_done{false};
-  };
-  auto work = std::make_shared<Work>();
-  const Sampler* sampler = call.node.sampler.get();
-  const auto age_ms = sampler != nullptr ? sampler->history().age_ms() : std::nullopt;
-  if (call.broker().queues().served().size() > kAddedUp && age_ms && sampler->sums() != nullptr) {
-    json::object row = node_row(call, *sampler->sums());
-    row["totals"].as_object()["age_ms"] = *age_ms;
-    call.sink->row(row);
-    return call.sink->done(json::object{});
-  }
-  call.in_slices("list_nodes", [work](const AdminCall& call) {
-    if (!work->queues_done) {
-      work->queues_done =
-          !work->queues.some(call.broker().queues().served(), 32, [&](auto, const auto& queue) {
-            if (queue->def().delays) return;
-            const auto stats = queue->stats();
-            VhostSums& sum = work->sums[queue->def().vhost];
-            sum.ready += stats.ready;
-            sum.unacked += stats.unacked;
-            sum.consumers += stats.consumers;
-          });
+/// Adds up the virtual hosts of this node in steps. A queue that has not changed is not visited.
+class VhostSummation {
+ public:
+  explicit VhostSummation(bool with_clients) : has_clients_(!with_clients) {}
+
+  /// Returns false after the last step.
+  bool step(const AdminCall& call) {
+    if (!has_clients_) {
+      has_clients_ = !sessions_.some(call.broker().sessions(), 64,
+                                     [this](auto, const auto* session) { add_client(*session); });
       return true;
     }
-    if (work->sessions.some(call.broker().sessions(), 64, [&](auto, const broker::Client* session) {
-          if (session->vhost_name().empty()) return;  // not opened yet
-          VhostSums& sum = work->sums[session->vhost_name()];
-          ++sum.connections;
-          sum.channels += session->info().channels;
-        }))
+    if (!has_recounted_) {
+      has_recounted_ = !call.broker().alarms().holds().sizes().recount_some(recounted_to_);
       return true;
+    }
+    const metadata::Catalogue& catalogue = call.broker().catalogue();
+    if (!call.args.contains("vhost"))
+      return vhosts_.some(catalogue.vhosts(), 64,
+                          [&](const auto&, const auto& vhost) { add_queues(call, vhost); });
+    if (const auto* vhost = catalogue.find_vhost(call.vhost())) add_queues(call, *vhost);
+    return false;
+  }
+
+  const Sums& sums() const { return sums_; }
+
+ private:
+  void add_client(const broker::Client& session) {
+    if (session.vhost_name().empty()) return;  // not opened yet
+    VhostSums& sum = sums_[session.vhost_name()];
+    ++sum.connections;
+    sum.channels += session.info().channels;
+  }
+
+  void add_queues(const AdminCall& call, const metadata::Vhost& vhost) {
+    const std::string& name = vhost.def.name;
     // A vhost's counters stay in the totals when its last queue or client has left this node.
-    if (work->vhosts.some(call.broker().catalogue().vhosts(), 64,
-                          [&](const std::string& name, const auto&) {
-                            const auto* vhost = call.broker().vhost(name);
-                            if (vhost != nullptr && values_of(vhost->messages) != MessageValues{})
-                              work->sums.try_emplace(name);
-                          }))
-      return true;
-    call.sink->row(node_row(call, work->sums));
+    const auto* runtime = call.broker().vhost(name);
+    if (vhost.queues.empty() &&
+        (runtime == nullptr || values_of(runtime->messages) == MessageValues{}))
+      return;
+    const broker::VhostCounts counts = call.broker().alarms().holds().sizes().counts_of(name);
+    VhostSums& sum = sums_[name];
+    sum.ready = counts.ready;
+    sum.unacked = counts.unacked;
+    sum.consumers = counts.consumers;
+  }
+
+  Sums sums_;
+  bool has_clients_, has_recounted_{false};
+  metadata::Walk<std::uint64_t> sessions_;
+  metadata::QueueUid recounted_to_{0};
+  metadata::Walk<std::string> vhosts_;
+};
+
+json::object node_row(const AdminCall& call, const NodeRowParts& parts, const Sums& sums) {
+  json::object row = parts.own_figures ? own_figures(call) : json::object();
+  row["name"] = call.node.settings().node_name;
+  row["running"] = true;
+  if (parts.own_figures || parts.overview) {
+    row["exchange_types"] = exchange_types();
+    row["contexts"] = web_contexts(call.node);
+  }
+  if (parts.overview) row["listeners"] = listeners_json(call.node);
+  if (parts.vhosts) row["totals"] = totals(call, sums, parts);
+  return row;
+}
+
+void list_nodes(AdminCall& call) {
+  const NodeRowParts parts(call.text("for"));
+  call.in_slices("list_nodes", [parts, summation = VhostSummation(parts.overview)](
+                                   const AdminCall& call) mutable {
+    if (parts.vhosts && summation.step(call)) return true;
+    call.sink->row(node_row(call, parts, summation.sums()));
     return false;
   });
 }

@@ -90,33 +90,34 @@ void read_reports(server::UncountedQueues::Reports& reports, const json::array& 
 
 }  // namespace
 
-void ClusterSums::gather(const CallRef& call, const Counts& counts, const Then& then) {
-  ask(call, counts, then, true);
+void ClusterSums::gather(const CallRef& call, const json::object& parts, const Counts& counts,
+                         const Then& then) {
+  ask(call, parts, counts, then, true);
 }
 
-void ClusterSums::ask(const CallRef& call, const Counts& counts, const Then& then,
-                      bool may_repeat) {
-  server::await_leaders(call->node, [call, counts, then, may_repeat] {
+void ClusterSums::ask(const CallRef& call, const json::object& parts, const Counts& counts,
+                      const Then& then, bool may_repeat) {
+  server::await_leaders(call->node, [call, parts, counts, then, may_repeat] {
     if (!call->serving())
       return call->fail(503, "unavailable", "the broker on this node is stopping");
     const server::UncountedQueues::Reports asked{
         {}, call->node.loop().wall_ms(), call->broker().catalogue().next_uid()};
-    const json::object args = call->with_rates({});
-    call->gather(
-        {"list_nodes", args}, [call, counts, then, may_repeat, asked, args](json::array nodes) {
-          auto reports = asked;
-          read_reports(reports, nodes);
-          auto sums = std::make_shared<ClusterSums>(call, counts, args, std::move(nodes), reports);
-          // Repeating the request is likely to find the leaders on their new nodes.
-          if (may_repeat && sums->uncounted_.met_handover())
-            return call->node.cluster().after(
-                kHandoverMs, [call, counts, then] { ask(call, counts, then, false); });
-          call->work("http list", [call, sums, then] {
-            if (sums->uncounted_.step(call->broker())) return true;
-            add_estimates(sums, then);
-            return false;
-          });
-        });
+    const json::object args = call->with_rates(parts);
+    call->gather({"list_nodes", args}, [call, parts, counts, then, may_repeat, asked,
+                                        args](json::array nodes) {
+      auto reports = asked;
+      read_reports(reports, nodes);
+      auto sums = std::make_shared<ClusterSums>(call, counts, args, std::move(nodes), reports);
+      // Repeating the request is likely to find the leaders on their new nodes.
+      if (may_repeat && sums->uncounted_.met_handover())
+        return call->node.cluster().after(
+            kHandoverMs, [call, parts, counts, then] { ask(call, parts, counts, then, false); });
+      call->work("http list", [call, sums, then] {
+        if (sums->uncounted_.step(call->broker())) return true;
+        add_estimates(sums, then);
+        return false;
+      });
+    });
   });
 }
 

@@ -23,8 +23,9 @@ class ClusterSums {
   using Counts = std::function<bool(std::string_view vhost)>;
   using Then = std::function<void(const std::shared_ptr<const ClusterSums>&)>;
   /// Asks all members, and adds up the virtual hosts for which `counts` returns true. Errors are
-  /// answered here.
-  static void gather(const CallRef& call, const Counts& counts, const Then& then);
+  /// answered here. `parts` has the arguments of list_nodes that say what the caller needs.
+  static void gather(const CallRef& call, const boost::json::object& parts, const Counts& counts,
+                     const Then& then);
 
   ClusterSums(CallRef call, Counts counts, boost::json::object args, boost::json::array nodes,
               const server::UncountedQueues::Reports& reports);
@@ -44,7 +45,8 @@ class ClusterSums {
   void explain_gaps(boost::json::object& answer, const Totals& totals) const;
 
  private:
-  static void ask(const CallRef& call, const Counts& counts, const Then& then, bool may_repeat);
+  static void ask(const CallRef& call, const boost::json::object& parts, const Counts& counts,
+                  const Then& then, bool may_repeat);
   static void add_estimates(const std::shared_ptr<ClusterSums>& sums, const Then& then);
   /// `whole` says that these are all virtual hosts, so the history includes deleted ones too.
   Totals complete(VhostTotals sums, const std::vector<std::string>& vhosts, bool whole) const;

@@ -177,7 +177,8 @@ void plan_exchange_deletion(const CallRef& call, const PlanDone& done) {
 void plan_vhost_deletion(const CallRef& call, const PlanDone& done) {
   const std::string name = call->at("name");
   const auto is_meant = [name](std::string_view vhost) { return vhost == name; };
-  ClusterSums::gather(call, is_meant, [call, name, done](const auto& cluster) {
+  const json::object parts{{"for", "vhosts"}, {"vhost", name}};
+  ClusterSums::gather(call, parts, is_meant, [call, name, done](const auto& cluster) {
     const metadata::Vhost* vhost = call->broker().catalogue().find_vhost(name);
     if (vhost == nullptr) return call->not_found();
     const ClusterSums::Totals totals = cluster->of(name);

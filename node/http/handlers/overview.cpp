@@ -136,7 +136,7 @@ bool is_member(const CallRef& call, const std::string& name) {
 
 void overview(const CallRef& call) {
   ClusterSums::gather(
-      call, [call](std::string_view vhost) { return watches(call, vhost); },
+      call, {{"for", "overview"}}, [call](std::string_view vhost) { return watches(call, vhost); },
       [call](const auto& cluster) {
         const ClusterSums::Totals all = cluster->all();
         json::object answer =
@@ -147,7 +147,7 @@ void overview(const CallRef& call) {
 }
 
 void list_nodes(const CallRef& call) {
-  call->gather({"list_nodes", call->with_rates({})},
+  call->gather({"list_nodes", call->with_rates({{"for", "nodes"}})},
                [call](json::array rows) { call->list(nodes_json(std::move(rows))); });
 }
 
@@ -166,7 +166,7 @@ void fault_tolerance(const CallRef& call) {
 
 /// The health check of old monitoring tools, which often reach a node through a load balancer.
 void check_node(const CallRef& call) {
-  call->gather({"list_nodes", {}}, [call](const json::array& rows) {
+  call->gather({"list_nodes", {{"for", "nodes"}}}, [call](const json::array& rows) {
     const auto* row = row_of(rows, call->at("node"));
     if (row == nullptr) return call->not_found();
     const auto* running = row->if_contains("running");
@@ -256,7 +256,7 @@ void node_memory_relative(const CallRef& call) {
 }
 
 void get_node(const CallRef& call) {
-  call->gather({"list_nodes", call->with_rates({})}, [call](json::array rows) {
+  call->gather({"list_nodes", call->with_rates({{"for", "nodes"}})}, [call](json::array rows) {
     const json::array nodes = nodes_json(std::move(rows));
     const auto* row = row_of(nodes, call->at("node"));
     if (row == nullptr) return call->not_found();

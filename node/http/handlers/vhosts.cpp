@@ -39,7 +39,7 @@ json::object vhost_json(const json::object& from, const ClusterSums& cluster) {
 }  // namespace
 
 void list_vhosts(const CallRef& call) {
-  ClusterSums::gather(call, [call](std::string_view vhost) { return watches(call, vhost); }, [call](const auto& cluster) {
+  ClusterSums::gather(call, {{"for", "vhosts"}}, [call](std::string_view vhost) { return watches(call, vhost); }, [call](const auto& cluster) {
     auto rows = std::make_shared<json::array>(call->rows("list_vhosts", {}));
     call->list([call, rows, cluster, at = std::size_t{0}](Listing& out) mutable {
       if (at == rows->size()) return false;
@@ -53,10 +53,11 @@ void list_vhosts(const CallRef& call) {
 void get_vhost(const CallRef& call) {
   if (!watches(call, call->at("name")))
     return call->fail(401, "not_authorised", "User not authorised to access virtual host");
-  ClusterSums::gather(call, [call](std::string_view vhost) { return vhost == call->at("name"); }, [call](const auto& cluster) {
-    for (const auto& row : call->rows("list_vhosts", {}))
-      if (text_view_in(row.as_object(), "name") == call->at("name")) return call->ok(vhost_json(row.as_object(), *cluster));
-    call->not_found();
+  const std::string name = call->at("name");
+  const json::object parts{{"for", "vhosts"}, {"vhost", name}};
+  ClusterSums::gather(call, parts, [name](std::string_view vhost) { return vhost == name; }, [call, name](const auto& cluster) {
+    const json::array rows = call->rows("list_vhosts", {{"only", name}});
+    rows.empty() ? call->not_found() : call->ok(vhost_json(rows[0].as_object(), *cluster));
   });
 }
 
