@@ -527,6 +527,8 @@ void Queue::set_paused(bool paused) {
 void Queue::apply_settings(QueueSettings settings) {
   settings.max_priority = settings_->max_priority;
   settings.single_active = settings_->single_active;
+  // The targets of dead letters and of delayed messages may have other policies now.
+  if (settings == *settings_ && !settings.dead_letter_exchange && !settings.delays) return;
   const bool new_lease = settings.expires_ms != settings_->expires_ms;
   settings_ = KeptSettings(std::move(settings));
   change([&] {

@@ -35,6 +35,17 @@ class QueueDeadLetters : public QueueTest {
 };
 
 /// An auto-delete queue has lost its consumer, and still has a dead letter.
+TEST_F(QueueDeadLetters, EqualSettingsWakeOnlyAQueueWhoseTargetsMayHaveChanged) {
+  const auto is_woken_by_equal_settings = [this](Queue& queue) {
+    run();
+    host_.pumps_wanted = 0;
+    queue.apply_settings(queue.settings());
+    return host_.pumps_wanted != 0;
+  };
+  EXPECT_FALSE(is_woken_by_equal_settings(make(durable, {})));
+  EXPECT_TRUE(is_woken_by_equal_settings(make_kept()));
+}
+
 class LingeringQueueTest : public QueueDeadLetters {
  protected:
   void SetUp() override {
