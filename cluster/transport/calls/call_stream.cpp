@@ -1,5 +1,6 @@
 #include "cluster/transport/calls/call_stream.h"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 #include "base/error_cause.h"
@@ -110,11 +111,13 @@ void CallState::on_cancel() {
 /// Under the lock: decides the one thing to do next and marks it as being done.
 CallState::Step CallState::next_step() {
   if (writing_ || ending_ || reactor_ == nullptr) return Step::nothing;
-  if (cancelled_ || last_sent_) {
+  if (cancelled_) {
     ending_ = true;
     return Step::end;
   }
-  if (rows_.empty() && !answered_) return Step::nothing;
+  // A node uses no row before the answer is complete, and each write wakes threads on both sides.
+  const std::size_t least_bytes = peer.role == "node" ? std::min(kWriteTargetBytes, backlog_max_ / 2) : 0;
+  if (!answered_ && (rows_.empty() || row_bytes_ < least_bytes)) return Step::nothing;
   message_.Clear();
   std::size_t bytes = 0;
   while (!rows_.empty() && bytes < kWriteTargetBytes) {
@@ -133,9 +136,9 @@ CallState::Step CallState::next_step() {
       message_.set_result_part(result_.substr(result_sent_, kResultPartBytes));
       result_sent_ += message_.result_part().size();
     }
-    last_sent_ = error_ || result_sent_ == result_.size();
-    message_.set_last(last_sent_);
-    if (last_sent_) message_.set_node_name(node_name_);
+    ending_ = error_ || result_sent_ == result_.size();
+    message_.set_last(ending_);
+    if (ending_) message_.set_node_name(node_name_);
   }
   if (seal_ != nullptr) {
     const std::string text = message_.SerializeAsString();
@@ -143,13 +146,14 @@ CallState::Step CallState::next_step() {
     message_.set_sealed(seal_->seal(text));
   }
   writing_ = true;
-  return Step::write;
+  return ending_ ? Step::write_and_end : Step::write;
 }
 
 /// Outside the lock: the marks set by next_step keep every other thread from doing the same, and
 /// the reactor lives until Finish.
 void CallState::run(Step step) {
   if (step == Step::write) reactor_->StartWrite(&message_);
+  if (step == Step::write_and_end) reactor_->StartWriteAndFinish(&message_, {}, grpc::Status::OK);
   if (step == Step::end) reactor_->Finish(grpc::Status::OK);
 }
 

@@ -53,7 +53,7 @@ class CallState {
   const Millis deadline_ms;
 
  private:
-  enum class Step { nothing, write, end };
+  enum class Step { nothing, write, write_and_end, end };
 
   void set_error(Error error);
   Step next_step();
@@ -72,7 +72,6 @@ class CallState {
   std::optional<Error> error_;
   control::v1::CallReply message_;
   bool answered_{false};
-  bool last_sent_{false};
   bool writing_{false};
   bool cancelled_{false};
   bool ending_{false};

@@ -74,11 +74,6 @@ void PeerCallerCore::begin(const CallPtr& call) {
   const std::lock_guard guard(lock);
   if (closed) return;
   ++calls;
-  call->alarm = std::make_unique<grpc::Alarm>();
-  call->alarm->Set(call->deadline, [core = weak_from_this(), call](bool fired) {
-    const auto to = fired ? core.lock() : nullptr;
-    if (to) to->on_late(call);
-  });
   if (calls > options.calls_max) {
     return finish(call, make_error(Errc::exhausted,
                                    fmt::format("{} calls to other nodes are already under way",
@@ -107,6 +102,12 @@ void PeerCallerCore::need_session(const CallPtr& call) {
   if (node.session && now - node.used_ms > options.session_idle_ms) node.session = nullptr;
   node.used_ms = now;
   if (node.session) return start_call(call, node.session);
+  // A call that has begun has a deadline of its own.
+  call->alarm = std::make_unique<grpc::Alarm>();
+  call->alarm->Set(call->deadline, [core = weak_from_this(), call](bool fired) {
+    const auto to = fired ? core.lock() : nullptr;
+    if (to) to->on_late(call);
+  });
   node.waiting.push_back(call);
   ++call->dials;
   if (!node.dialling) start_dial(call->node_name);
