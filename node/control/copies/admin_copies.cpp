@@ -113,8 +113,8 @@ std::vector<std::string> copy_names(const AdminCall& call, const metadata::Queue
   const MetadataGroup& group = *call.app->group();
   for (const std::uint64_t id : all_copies(def)) {
     const auto* member = member_of(call, id);
-    const bool there = group.standings().can(id, membership::Ability::run);
-    if (member != nullptr && (there || !online)) names.push_back(member->name);
+    if (member != nullptr && (!online || group.standings().can(id, membership::Ability::run)))
+      names.push_back(member->name);
   }
   return names;
 }
@@ -122,6 +122,9 @@ std::vector<std::string> copy_names(const AdminCall& call, const metadata::Queue
 json::array mirror_pids(const AdminCall& call, const metadata::QueueDef& def, bool synchronised) {
   json::array out;
   if (def.type != metadata::QueueType::classic || !def.moves()) return out;
+  if (def.leaving.empty() && def.replicas.size() == 1 &&
+      def.has_copy(call.app->group()->self().value))
+    return out;
   const std::string& self = call.node.settings().node_name;
   std::vector<std::string> names = copy_names(call, def, synchronised);
   std::erase(names, self);

@@ -176,6 +176,9 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
   std::optional<raft::NodeId> awaited(const Open& open, const raft::Core& core) const {
     const MetadataGroup& group = *call_.app->group();
     const auto* def = call_.broker().catalogue().find_queue(open.uid);
+    const bool is_lone = def != nullptr && def->copies <= 1 && def->replicas.size() == 1 &&
+                         def->has_copy(group.self().value) && core.config().single();
+    if (is_lone && question_.need == Need::majority) return std::nullopt;  // It awaits nobody.
     if (question_.need == Need::rebuilt)
       return def != nullptr || open.uid == kMetadataGroup ? unfinished_copy(*call_.app, def, core)
                                                           : std::nullopt;

@@ -300,8 +300,9 @@ void explain_route(AdminCall& call) {
   std::vector<std::string> queues, keys;
   for (const auto uid : uids)
     if (const auto* def = call.broker().catalogue().find_queue(uid)) queues.push_back(def->name);
-  for (const auto& binding : call.broker().catalogue().bindings_from(call.vhost(), exchange))
-    keys.push_back(binding.routing_key);
+  if (queues.empty())
+    for (const auto& binding : call.broker().catalogue().bindings_from(call.vhost(), exchange))
+      keys.push_back(binding.routing_key);
   std::string text = fmt::format("exchange '{}' with routing key '{}' reaches ", exchange, key);
   text += queues.empty() ? "no queue" : fmt::format("{} queues: {}", queues.size(), listed(queues));
   if (headers.empty() && vhost->router.depends_on_headers(exchange))

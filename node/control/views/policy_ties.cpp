@@ -20,11 +20,21 @@ namespace warren::server {
 
 namespace {
 
+/// The call's virtual hosts that have two policies of one kind.
+std::vector<std::string> vhosts_that_may_tie(const AdminCall& call) {
+  std::vector<std::string> names = call.vhosts();
+  std::erase_if(names, [&call](const std::string& name) {
+    const metadata::Vhost* vhost = call.broker().catalogue().find_vhost(name);
+    return vhost == nullptr || (vhost->policies.size() < 2 && vhost->operator_policies.size() < 2);
+  });
+  return names;
+}
+
 /// Goes through the queues and exchanges of the catalogue, so it needs no other node.
 class PolicyTieWalk {
  public:
   explicit PolicyTieWalk(AdminCall call)
-      : call_(std::move(call)), queues_(call_.vhosts()), exchanges_(call_.vhosts()) {}
+      : call_(std::move(call)), queues_(vhosts_that_may_tie(call_)), exchanges_(queues_) {}
 
   /// Returns false after the last row.
   bool step() {
