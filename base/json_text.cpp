@@ -30,12 +30,8 @@ void append_json(std::string& out, const json::value& value) {
   switch (value.kind()) {
     case json::kind::null: out += "null"; return;
     case json::kind::bool_: out += value.get_bool() ? "true" : "false"; return;
-    case json::kind::int64:
-      fmt::format_to(std::back_inserter(out), "{}", value.get_int64());
-      return;
-    case json::kind::uint64:
-      fmt::format_to(std::back_inserter(out), "{}", value.get_uint64());
-      return;
+    case json::kind::int64: out += fmt::format_int(value.get_int64()).c_str(); return;
+    case json::kind::uint64: out += fmt::format_int(value.get_uint64()).c_str(); return;
     case json::kind::double_: {
       const double number = value.get_double();
       if (!std::isfinite(number)) {

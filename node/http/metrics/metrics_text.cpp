@@ -11,12 +11,20 @@
 namespace warren::http {
 
 std::string labels(std::initializer_list<Label> pairs) {
+  const auto is_plain = [](unsigned char c) {
+    return c >= ' ' && c < 0x80 && c != '\\' && c != '"';
+  };
   std::string out;
   for (const auto& [name, value] : pairs) {
     if (!out.empty()) out.push_back(',');
     out += name;
     out += "=\"";
     for (std::string_view left = value; !left.empty();) {
+      const auto plain =
+          static_cast<std::size_t>(std::ranges::find_if_not(left, is_plain) - left.begin());
+      out += left.substr(0, plain);
+      left.remove_prefix(plain);
+      if (left.empty()) break;
       const std::size_t length = utf8_length(left);
       const char c = left.front();
       if (length == 0)
@@ -70,10 +78,14 @@ void MetricsText::line(std::string& out, std::string_view name, std::string_view
     out.push_back('}');
   }
   constexpr double kExact = 9007199254740992.0;  // whole numbers up to here are written as such
-  if (std::trunc(value) == value && std::abs(value) < kExact)
-    fmt::format_to(std::back_inserter(out), " {}\n", static_cast<std::int64_t>(value));
-  else
-    fmt::format_to(std::back_inserter(out), " {}\n", value);
+  out.push_back(' ');
+  if (std::trunc(value) == value && std::abs(value) < kExact) {
+    const fmt::format_int digits(static_cast<std::int64_t>(value));
+    out.append(digits.data(), digits.size());
+  } else {
+    fmt::format_to(std::back_inserter(out), "{}", value);
+  }
+  out.push_back('\n');
 }
 
 void MetricsText::one(std::string_view name, Metric type, std::string_view help, double value,

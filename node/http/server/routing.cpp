@@ -24,19 +24,29 @@ bool tags_allow(const std::vector<std::string>& tags, Tag wanted) {
 
 namespace {
 
-bool fits(std::string_view pattern, const std::vector<std::string>& path, PathParameters& parameters) {
+/// Removes the first segment from a pattern that is not empty, and returns it.
+std::string_view take_pattern_segment(std::string_view& pattern) {
+  const std::string_view segment = pattern.substr(1, pattern.find('/', 1) - 1);
+  pattern.remove_prefix(1 + segment.size());
+  return segment;
+}
+
+bool fits(std::string_view pattern, const std::vector<std::string>& path) {
   for (const auto& segment : path) {
     if (pattern.empty()) return false;
-    pattern.remove_prefix(1);  // the slash
-    const auto end = std::min(pattern.find('/'), pattern.size());
-    const std::string_view wanted = pattern.substr(0, end);
-    pattern.remove_prefix(end);
-    if (wanted.starts_with(':'))
-      parameters[std::string(wanted.substr(1))] = segment;
-    else if (wanted != segment)
-      return false;
+    const std::string_view wanted = take_pattern_segment(pattern);
+    if (!wanted.starts_with(':') && wanted != segment) return false;
   }
   return pattern.empty();
+}
+
+/// Requires: the path fits the pattern.
+PathParameters parameters_of(std::string_view pattern, const std::vector<std::string>& path) {
+  PathParameters parameters;
+  for (const auto& segment : path)
+    if (const std::string_view name = take_pattern_segment(pattern); name.starts_with(':'))
+      parameters[std::string(name.substr(1))] = segment;
+  return parameters;
 }
 
 }  // namespace
@@ -46,13 +56,12 @@ Match match_route(const std::vector<Route>& table, std::string_view method,
   Match match;
   std::string_view taken;  // the first pattern that fits owns the path
   for (const auto& route : table) {
-    PathParameters parameters;
-    if ((!taken.empty() && route.pattern != taken) || !fits(route.pattern, path, parameters)) continue;
+    if (taken.empty() ? !fits(route.pattern, path) : route.pattern != taken) continue;
     taken = route.pattern;
     match.methods.emplace_back(route.method);
     if (route.method != method) continue;
     match.route = &route;
-    match.parameters = std::move(parameters);
+    match.parameters = parameters_of(route.pattern, path);
   }
   return match;
 }
