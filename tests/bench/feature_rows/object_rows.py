@@ -1,5 +1,6 @@
 """The rows that declare, list and connect, beside many queues, connections or users."""
 
+import itertools
 import json
 
 import amqp10_wire
@@ -281,10 +282,12 @@ def tool_creating(line, path):
 
 
 def altering(t, alter):
-    queue, limit = t.queue(), t.draw.randint(1000, 9999)
-    limits = iter(range(limit + 1, 2**30))
-    calls = t.repeat(lambda: alter(queue, next(limits)))
-    check(t.api("GET", "/queues/{}/" + queue)["arguments"]["x-max-length"], limit + calls, "the limit")
+    """Two limits take turns, because a queue remembers only a few sets of former arguments."""
+    queue, limits = t.queue(), t.draw.sample(range(1000, 9999), 2)
+    turns = itertools.cycle(limits)
+    calls = t.repeat(lambda: alter(queue, next(turns)))
+    shown = t.api("GET", "/queues/{}/" + queue)["arguments"]["x-max-length"]
+    check(shown, limits[(calls - 1) % 2], "the limit")
 
 
 def pausing(t, queue):
