@@ -23,7 +23,7 @@ enum class MemoryUse : std::uint8_t {
   waiting_messages,   ///< messages without confirms that wait for the end of an outage
   resident_bodies,    ///< bodies that queues and streams keep in memory
   message_groups,     ///< the keys of the messages that queues look at ahead of their consumers
-  delayed_messages,   ///< the indexes of exchanges that delay or deduplicate
+  delayed_messages,   ///< the indexes of exchanges that hold messages, and stored routes
   fingerprints,       ///< of the publishes in the deduplication windows of queues
   stream_references,  ///< the publisher references and stored offsets of streams
   absent_nodes,       ///< messages that are kept for nodes that are away

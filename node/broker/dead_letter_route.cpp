@@ -33,12 +33,16 @@ DueTargets queues_of_intact_route(const Broker& broker, AwaitedStops awaited) {
   return targets;
 }
 
+void keep_each_once(std::vector<metadata::QueueUid>& uids) {
+  std::ranges::sort(uids);
+  uids.erase(std::unique(uids.begin(), uids.end()), uids.end());
+}
+
 /// A message keeps the queues that it waits for, even if the bindings lead elsewhere by now.
 void add_awaited_queues(AwaitedStops awaited, std::vector<metadata::QueueUid>& uids) {
   if (awaited.empty()) return;
   for (const TargetLines::Stop& stop : awaited) uids.push_back(stop.queue_uid);
-  std::ranges::sort(uids);
-  uids.erase(std::unique(uids.begin(), uids.end()), uids.end());
+  keep_each_once(uids);
 }
 
 }  // namespace
@@ -74,8 +78,10 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   if (has_exchange)
     vhost->router.route(parts.exchange, parts.routing_key, extra, parts.headers, uids,
                         parts.properties, routing::Hold::all, parts.topic);
-  for (const auto uid : awaited)
-    if (std::ranges::count(uids, uid) == 0) uids.push_back(uid);
+  if (!awaited.empty()) {
+    uids.insert(uids.end(), awaited.begin(), awaited.end());
+    keep_each_once(uids);
+  }
   auto targets = broker.queue_deleter().vacancies().targets_of(def.vhost, parts, uids);
   if (targets.empty() && tell && has_exchange)
     broker.totals.unroutable.note(def.vhost, vhost->exchange_counts(dead.exchange),

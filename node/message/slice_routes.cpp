@@ -43,7 +43,9 @@ std::string SliceRoutes::encode() const {
   for (const Route& route : routes) {
     out.u64(route.position);
     out.u8(route.has_arrived ? 1 : 0);
-    out.u16(static_cast<std::uint16_t>(route.awaited.size()));
+    const bool is_long = route.awaited.size() > UINT16_MAX;
+    out.u16(is_long ? 0 : static_cast<std::uint16_t>(route.awaited.size()));
+    if (is_long) out.u32(static_cast<std::uint32_t>(route.awaited.size()));
     for (const std::uint32_t index : route.awaited) out.u32(index);
   }
   return bytes;
@@ -61,7 +63,8 @@ std::optional<SliceRoutes> SliceRoutes::decode(std::string_view bytes) {
     Route route{in.u64()};
     const std::uint8_t has_arrived = in.u8();
     route.has_arrived = has_arrived == 1;
-    for (std::uint16_t left = in.u16(); left > 0 && in.ok(); --left)
+    const std::uint16_t few = in.u16();
+    for (std::uint32_t left = few != 0 ? few : in.u32(); left > 0 && in.ok(); --left)
       if (route.awaited.emplace_back(in.u32()) >= all.targets.size()) return std::nullopt;
     if (has_arrived > 1 || route.awaited.empty() ||
         !std::ranges::is_sorted(route.awaited, {}, hash_of) ||

@@ -45,6 +45,18 @@ void note_held(Outbox::LetterRoutes& routes, Position position, const Departure&
       routes.awaited.add(position, target->def().uid);
 }
 
+/// The bindings may have changed since the last attempt.
+void forget_unrouted(Outbox::LetterRoutes& routes, Position position, const Departure& way) {
+  const std::vector<std::uint64_t> awaited = routes.awaited.targets_of(position);
+  if (awaited.empty()) return;
+  std::vector<metadata::QueueUid> routed;
+  routed.reserve(way.targets.size());
+  for (const auto& target : way.targets) routed.push_back(target->def().uid);
+  std::ranges::sort(routed);
+  for (const metadata::QueueUid uid : awaited)
+    if (!std::ranges::binary_search(routed, uid)) routes.awaited.remove(position, uid);
+}
+
 /// `record` is the Departure or its original message, which lead to the same lines.
 template <class Record>
 std::vector<TargetLines::Stop> stops_of(const Departure& way, const Record& record) {
@@ -145,9 +157,7 @@ void TransferSender::send_kept(QueueEndpoint& queue, const Delivery& message, De
   Outbox::LetterRoutes& routes = message.ticket->outbox.letter_routes();
   const bool reached_some = leave_out_reached(routes, message.position, way);
   if (!def.delays) {
-    for (const auto uid : routes.awaited.targets_of(message.position))
-      if (std::ranges::none_of(way.targets, [uid](const auto& to) { return to->def().uid == uid; }))
-        routes.awaited.remove(message.position, uid);  // The route has changed.
+    forget_unrouted(routes, message.position, way);
     note_held(routes, message.position, way);
   }
   // An unroutable delayed message is dropped.

@@ -1,7 +1,6 @@
 #include "node/queues/contents/copied_routes.h"
 
 #include "cluster/metadata/catalogue.h"
-#include "node/message/added_headers.h"
 #include "node/queues/queue/delays/stored_route.h"
 
 namespace warren::broker {
@@ -32,8 +31,14 @@ QueueByTarget targets_by_name(const metadata::Catalogue& catalogue,
 
 void RouteCollector::add(std::uint64_t position, std::string_view stored_route,
                          const QueueByUid& find) {
+  if (!routes_.empty() && stored_route == last_route_) {
+    routes_.routes.push_back(routes_.routes.back());
+    routes_.routes.back().position = position;
+    return;
+  }
   const auto stored = StoredRoute::decode(stored_route);
   if (!stored) return;
+  last_route_ = stored_route;
   SliceRoutes::Route route{position, stored->has_arrived};
   for (const TargetLines::Stop& stop : stored->stops) {
     const auto [known, is_new] = indexes_.try_emplace(
@@ -51,9 +56,7 @@ std::string stored_route_of(const SliceRoutes& routes, std::uint64_t position,
   StoredRoute stored{route->has_arrived, {}};
   for (const std::uint32_t index : route->awaited)
     stored.stops.push_back({routes.targets[index].hash, uids[index]});
-  std::string bytes = stored.encode();
-  if (bytes.size() > kAddedHeadersBytesMax) bytes.clear();
-  return bytes;
+  return stored.encode();
 }
 
 }  // namespace warren::broker

@@ -38,10 +38,11 @@ class RouteCollector {
 
  private:
   SliceRoutes routes_;
+  std::string last_route_;  ///< as stored; neighbours usually have the same
   std::map<std::pair<std::uint64_t, metadata::QueueUid>, std::uint32_t> indexes_;
 };
 
-/// Returns the encoded StoredRoute of a message, or no bytes if it has none that can be stored.
+/// Returns the encoded StoredRoute of a message, or no bytes if it has none.
 /// `uids` has this cluster's uid for each of the targets, or 0.
 std::string stored_route_of(const SliceRoutes& routes, std::uint64_t position,
                             const std::vector<metadata::QueueUid>& uids);

@@ -56,9 +56,10 @@ Result<void> QueueLoader::find_targets() {
   return {};
 }
 
-std::string QueueLoader::route_here(Position source_position) const {
-  if (!request_.find_target) return {};
-  return stored_route_of(slice().routes, source_position, target_uids_);
+void QueueLoader::set_route(codec::Returns& mark, Position source_position) const {
+  if (!request_.find_target) return;
+  set_route_in(mark, stored_route_of(slice().routes, source_position, target_uids_),
+               state_.host.has_lasting_transfers());
 }
 
 Position QueueLoader::loaded() {
@@ -143,11 +144,12 @@ void QueueLoader::follow_failures() {
   for (const ContentsSlice::Returned& returned : slice().returned) {
     const Position p = returned.position;
     const codec::Returns before = state_.ledger.failures(p);
-    std::string route = route_here(p);
-    if (route.empty() && before.headers.starts_with(StoredRoute::kMark)) route = StoredRoute::kMark;
-    if (returned.failures <= before.count && (route.empty() || route == before.headers)) continue;
+    codec::Returns mark = before;
+    mark.count = std::max(returned.failures, before.count);
+    set_route(mark, p);
+    if (mark == before) continue;
     if (const auto ready = state_.ready.next_from(p); !ready || ready->first != p) continue;
-    state_.ledger.set_failures(p, {std::max(returned.failures, before.count), 0, std::move(route)});
+    state_.ledger.set_failures(p, std::move(mark));
     if (before.count == 0) put_ahead(state_, p);
   }
 }
@@ -159,8 +161,11 @@ codec::Returns QueueLoader::returns_here(const ContentsSlice::Returned& returned
                                          const MessageView& m) const {
   using State = ContentsSlice::Returned::State;
   const QueueSettings& settings = *state_.settings;
-  if (request_.mirror || settings.delays)
-    return {returned.failures, 0, route_here(returned.position)};
+  if (request_.mirror || settings.delays) {
+    codec::Returns mark{returned.failures};
+    set_route(mark, returned.position);
+    return mark;
+  }
   if (returned.state != State::ready && settings.dead_letter_exchange && state_.ledger.is_copy())
     return codec::Returns::of_dead(returned.failures, returned.state == State::beyond_limit,
                                    static_cast<std::uint32_t>(m.body_size()));
@@ -179,17 +184,19 @@ QueueLoader::Batch QueueLoader::gather(SliceWalk& walk, Position first) {
   auto returned = std::ranges::lower_bound(all_returned, walk.position(), {},
                                            &ContentsSlice::Returned::position);
   const char* const begin = walk.message().raw();
-  std::size_t bytes = 0;
+  std::size_t bytes = 0, route_bytes = 0;
   for (; !walk.at_end() && loaded.records.size() < kMessagesPerLoadedRecord; walk.advance()) {
     const MessageView m = walk.message();
     const Position here = first + loaded.records.size();
-    if (bytes != 0 &&
-        (bytes + m.record_size() > kRecordBytes || delivered(walk.position()) != loaded.delivered ||
-         (request_.mirror && walk.position() != here)))
+    if (bytes != 0 && (bytes + route_bytes + m.record_size() > kRecordBytes ||
+                       delivered(walk.position()) != loaded.delivered ||
+                       (request_.mirror && walk.position() != here)))
       break;
     while (returned != all_returned.end() && returned->position < walk.position()) ++returned;
-    if (returned != all_returned.end() && returned->position == walk.position())
+    if (returned != all_returned.end() && returned->position == walk.position()) {
       loaded.counts.push_back({here, returns_here(*returned, m)});
+      route_bytes += route_in(loaded.counts.back().returns).size();
+    }
     loaded.records.push_back({loaded.batch->count++, static_cast<std::uint32_t>(bytes)});
     bytes += m.record_size();
     loaded.source_next = walk.position() + 1;
@@ -279,7 +286,9 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   outcome_.added += loaded.records.size();
   state_.history().account.received += loaded.records.size();
   changed();
-  return block.size();
+  std::size_t bytes = block.size();
+  for (const codec::ReturnedRun& run : loaded.counts) bytes += route_in(run.returns).size();
+  return bytes;
 }
 
 std::uint64_t QueueLoader::count_leaving(Position end) {

@@ -37,7 +37,7 @@ class QueueLoader final : public SliceLoader {
   std::uint64_t confirm(PublishBatch& batch, std::span<const RecordRef> records) override;
 
   Result<void> find_targets();
-  std::string route_here(Position source_position) const;
+  void set_route(codec::Returns& mark, Position source_position) const;
   void list_gone();
   Result<void> remove_some(ContentsSource& own);
   void follow_failures();

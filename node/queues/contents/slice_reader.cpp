@@ -5,6 +5,7 @@
 
 #include "base/bound.h"
 #include "cluster/replica/reads/entry_loader.h"
+#include "node/queues/queue/delays/stored_route.h"
 #include "node/queues/queue/returns/blame.h"
 #include "node/queues/queue/returns/refusal_mark.h"
 
@@ -14,6 +15,8 @@ namespace {
 
 constexpr Bound<int> kRunsReadPerStep{"runs of a read", 16, 1};
 constexpr std::size_t kBytesReadPerStep = 128 << 10;
+/// Of the stored routes in a window, which has at least one message.
+constexpr Bound<std::size_t> kWindowRouteBytes{"routes of a window", 512 << 10, 16};
 
 ContentsSlice::Returned returned_for_slice(Position p, const codec::Returns& returns) {
   using State = ContentsSlice::Returned::State;
@@ -60,16 +63,22 @@ Result<void> SliceReader::begin(ContentsSource& source) {
   return {};
 }
 
-/// The window ends early where it would list too many ranges or returned messages.
+/// The window ends early where it would list too many ranges, returned messages or routes.
 void SliceReader::describe_window(ContentsSource& source) {
   ContentsSlice::Positions& window = slice_.window;
   window = {std::min(request_.live_from, request_.from), request_.from};
   const ContentsSource::Returned& returned = source.returned();
-  std::uint64_t left = kWindowRanges;
-  auto beyond = returned.next_from(window.first);
-  for (; beyond && beyond->count <= left; beyond = returned.next_from(beyond->end()))
-    left -= beyond->count;
-  if (beyond) window.end = std::min(window.end, beyond->first + left);
+  std::uint64_t left = kWindowRanges, route_room = kWindowRouteBytes;
+  for (auto run = returned.next_from(window.first); run; run = returned.next_from(run->end())) {
+    const std::uint64_t each = route_bytes_of(run->returns);
+    const std::uint64_t fit = each == 0 ? left : std::min(left, (route_room + each - 1) / each);
+    if (run->count > fit) {
+      window.end = std::min(window.end, run->first + fit);
+      break;
+    }
+    left -= run->count;
+    route_room -= std::min(route_room, run->count * each);
+  }
   std::size_t ranges = 0;
   for (Range range = source.live_from(window.first); range.end != 0 && range.first < window.end;
        range = source.live_from(range.end)) {
@@ -87,11 +96,15 @@ void SliceReader::describe_window(ContentsSource& source) {
   outcome_.live_next = window.end < request_.from ? window.end : 0;
 }
 
+std::size_t SliceReader::route_bytes_of(const codec::Returns& returns) const {
+  return request_.find_target ? route_in(returns).size() : 0;
+}
+
 void SliceReader::add_returned(ContentsSource& source, Range range) {
   for (const codec::ReturnedRun& run : source.returned().runs_in(range))
     for (Position p = run.first; p < run.end() && !run.returns.is_parcel(); ++p) {
       slice_.returned.push_back(returned_for_slice(p, run.returns));
-      if (request_.find_target) routes_.add(p, run.returns.headers, request_.find_target);
+      if (request_.find_target) routes_.add(p, route_in(run.returns), request_.find_target);
     }
 }
 
@@ -101,12 +114,14 @@ Result<ContentsStep> SliceReader::step(ContentsSource& source) {
   const ContentsSummary summary = source.summary();
   slice_.source_first = summary.first;
   slice_.delivered_below = summary.delivered_below;
-  std::size_t bytes = 0;
-  for (int runs = 0; runs < kRunsReadPerStep && bytes < kBytesReadPerStep; ++runs) {
+  const std::size_t earlier_route_bytes = route_bytes_;
+  std::size_t read_bytes = 0;
+  for (int runs = 0; runs < kRunsReadPerStep; ++runs) {
+    if (read_bytes + route_bytes_ - earlier_route_bytes >= kBytesReadPerStep) break;
     const Range live = source.live_from(at_);
     outcome_.more = live.end != 0 && live.first < limit_;
     if (!outcome_.more) slice_.tracking = source.tracking(slice_.next);
-    if (!outcome_.more || records_.size() >= request_.max_bytes) return ContentsStep::done;
+    if (!outcome_.more || slice_bytes() >= request_.max_bytes) return ContentsStep::done;
     at_ = live.first;
     auto run = source.run_of(at_, previous_);
     if (!run && replica::is_being_read(run.error())) return ContentsStep::waits;
@@ -118,7 +133,7 @@ Result<ContentsStep> SliceReader::step(ContentsSource& source) {
       at_ = live.end;
       continue;
     }
-    bytes += run->records.size();
+    read_bytes += run->records.size();
     previous_ = run->entry;
     const auto has_room = copy_run(source, std::move(*run));
     if (!has_room) return has_room.error();
@@ -145,8 +160,10 @@ Result<bool> SliceReader::copy_run(ContentsSource& source, StoredRun run) {
       const auto message = walk.advance_to(p);
       if (!message) return message.error();
       if (!slice_.stream && (bytes != 0 || !records_.empty()) &&
-          records_.size() + bytes + message->record_size() > request_.max_bytes)
+          slice_bytes() + bytes + message->record_size() > request_.max_bytes)
         break;
+      if (const auto returns = request_.find_target ? source.returned().find(p) : std::nullopt)
+        route_bytes_ += route_bytes_of(*returns);
       if (first == nullptr) first = message->raw();
       bytes += message->record_size();
       p += message->positions();

@@ -16,8 +16,8 @@ namespace warren::broker {
 struct ReadRequest {
   Position from{1};
   Position until{0};  ///< exclusive; 0 = the queue's end at the first step
-  /// Of the records. The first message, or a stream's first chunk, is read whatever its size,
-  /// unless this is 0.
+  /// Of the records and their stored routes. The first message, or a stream's first chunk, is read
+  /// whatever its size, unless this is 0.
   std::size_t max_bytes{std::size_t{1} << 20};
   bool mirror{false};        ///< also describe the messages below `from`
   Position live_from{1};     ///< where that description begins
@@ -54,12 +54,15 @@ class SliceReader {
   void describe_window(ContentsSource& source);
   /// Copies the live messages from `at_` on. Returns false when the slice is full.
   Result<bool> copy_run(ContentsSource& source, StoredRun run);
+  std::size_t slice_bytes() const { return records_.size() + route_bytes_; }
+  std::size_t route_bytes_of(const codec::Returns& returns) const;
   void add_returned(ContentsSource& source, Range range);
 
   const ReadRequest request_;
   ContentsSlice slice_;
   std::string records_;
   RouteCollector routes_;
+  std::size_t route_bytes_{0};  ///< as stored, of the messages in `records_`
   ReadOutcome outcome_;
   bool begun_{false};
   Position at_;           ///< the messages below it have been looked at

@@ -30,6 +30,7 @@ std::unique_ptr<replica::StateMachine> QueueGroups::make_machine(storage::GroupU
   if (links_.accounts) {
     options_.fingerprints = links_.accounts(MemoryUse::fingerprints);
     options_.stream_references = links_.accounts(MemoryUse::stream_references);
+    options_.routes = links_.accounts(MemoryUse::delayed_messages);
   }
   auto machine = links_.make_copy ? links_.make_copy(uid, options_, budget_, owner, &changes_)
                                   : std::make_unique<CopyMachine>(uid, options_, budget_, owner, &changes_);

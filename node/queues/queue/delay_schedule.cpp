@@ -6,6 +6,7 @@
 
 #include "base/bound.h"
 #include "node/message/copy_record.h"
+#include "node/queues/queue/delays/stored_route.h"
 
 namespace warren::broker {
 
@@ -70,7 +71,7 @@ std::optional<Position> DelaySchedule::take_next_due() {
   if (next == nullptr) return std::nullopt;
   const DelayPlace place = next->place;
   move_to(DelayStage::routing, place);
-  lines().add(place.position(), place.due_ms(), state_.ledger.failures(place.position()).headers);
+  lines().add(place.position(), place.due_ms(), route_in(state_.ledger.failures(place.position())));
   return place.position();
 }
 
@@ -110,7 +111,7 @@ void DelaySchedule::decide_ahead() {
     const DueBodies::Body body = bodies_.open(p);
     if (body.run == nullptr) return;
     outbox.decide(p, state_.host.route_of_due(state_.queue, p, body.message()));
-    lines().adopt_route(p, state_.ledger.failures(p).headers);
+    lines().adopt_route(p, route_in(state_.ledger.failures(p)));
     state_.pay(kDueMessageCost);
   }
 }

@@ -330,7 +330,8 @@ codec::Returns Ledger::failures(Position p) const {
 void Ledger::set_failures(Position p, codec::Returns returns) {
   const codec::Returns earlier = failures(p);
   if (returns.blame == 0) returns.blame = earlier.blame;
-  if (!returns.headers.starts_with(StoredRoute::kMark))  // Outbox has the limit for routes.
+  if (!returns.route) returns.route = earlier.route;
+  if (!returns.headers.starts_with(StoredRoute::kMark))  // A route of release 0.8.0 has its own limit.
     returns.keep_headers_of(earlier, failures_.size() + (copy_ ? returned().size() : 0));
   if (log_ != nullptr && logged(p)) counted_.set({p, p + 1}, returns);
   failures_.set({p, p + 1}, returns);

@@ -81,6 +81,7 @@ struct Recorded {
   Tally tally;  ///< of the live messages
   IntervalSet live;
   ReturnTable failures;
+  MemoryAccount* route_account{nullptr};  ///< for `failures`
   IntervalSet parcels;  ///< the live positions that are no messages of this queue
   Producers producers;
   Transfers transfers;
@@ -93,7 +94,7 @@ struct Recorded {
   /// Takes all of an annex but its marks.
   void note(const codec::RecordAnnex& annex);
   void set_returns(Range range, const codec::Returns& returns) {
-    failures.set(range, returns);
+    failures.set(range, returns, route_account);
     if (returns.is_parcel() && !parcels.contains(range.first)) parcels.insert(range.first, range.end);
   }
 };
@@ -193,7 +194,7 @@ class Ledger {
   // ---- failed deliveries (only of queues that count them)
   codec::Returns failures(Position p) const;
   /// Without `returns.headers`, the message keeps those that it has. It gets its first ones only
-  /// while fewer than codec::kReturnedWithHeadersMax messages of the queue have come back.
+  /// while fewer than codec::kReturnedWithHeadersMax messages of the queue have come back. Without `returns.route`, it keeps its route.
   void set_failures(Position p, codec::Returns returns);
   /// The return counts of the live messages that have been requeued.
   const ReturnTable& returned() const { return copy_ ? recorded_->failures : failures_; }

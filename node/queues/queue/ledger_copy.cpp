@@ -19,6 +19,7 @@ Ledger::Ledger(metadata::QueueUid queue, const QueueOptions& options, MemoryBudg
       recorded_(std::make_unique<Recorded>()),
       copy_(new Copy{options, budget}) {
   recorded_->fingerprints.set_account(options.fingerprints);
+  recorded_->route_account = options.routes;
 }
 
 void Ledger::serve(const Recorded& from) {

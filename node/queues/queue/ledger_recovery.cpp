@@ -270,7 +270,7 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   if (!head->producers.empty())
     if (auto restored = r.producers.restore(head->producers); !restored) return restored;
   for (const codec::ReturnedRun& returned : head->counts) {
-    r.failures.set(returned.range(), returned.returns);
+    r.failures.set(returned.range(), returned.returns, r.route_account);
     if (is_backlog) failures_.erase_equal(returned.range(), returned.returns);
   }
   for (const Range& piece : live) r.live.insert(piece.first, piece.end);

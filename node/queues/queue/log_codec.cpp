@@ -1,5 +1,7 @@
 #include "node/queues/queue/log_codec.h"
 
+#include <map>
+
 #include "base/varint.h"
 #include "node/message/added_headers.h"
 #include "node/message/return_counts.h"
@@ -87,7 +89,32 @@ constexpr std::uint64_t kReturnsTransferred = kReturnsInFull - 2;
 /// Likewise: Returns::blame follows, and then the rest in any of the other forms.
 constexpr std::uint64_t kReturnsBlamed = kReturnsInFull - 3;
 
-void put_returns(std::string& out, const Returns& returns) {
+/// Likewise: the number of Returns::route follows, its bytes if the number is new, and then the rest in any other form.
+constexpr std::uint64_t kReturnsRouted = kReturnsInFull - 4;
+
+/// The routes that a list or a checkpoint row has had so far. Each is stored once.
+using RoutesPut = std::map<std::string_view, std::uint64_t>;
+using RoutesTaken = std::vector<SharedRoute>;
+
+void put_route(std::string& out, std::string_view route, RoutesPut& routes) {
+  const auto [known, is_new] = routes.try_emplace(route, routes.size());
+  put(out, kReturnsRouted);
+  put(out, known->second);
+  if (!is_new) return;
+  put(out, route.size());
+  out += route;
+}
+
+SharedRoute take_route(ByteReader& in, RoutesTaken& routes) {
+  const std::uint64_t number = take(in);
+  if (number == routes.size()) routes.emplace_back(std::string(in.bytes(take(in))));
+  if (number < routes.size() && !routes[number].bytes().empty()) return routes[number];
+  in.fail();
+  return {};
+}
+
+void put_returns(std::string& out, const Returns& returns, RoutesPut& routes) {
+  if (returns.route) put_route(out, returns.route.bytes(), routes);
   if (returns.blame != 0) {
     put(out, kReturnsBlamed);
     put(out, returns.blame);
@@ -132,8 +159,8 @@ Returns take_transferred_returns(ByteReader& in, std::uint64_t first) {
   return returns;
 }
 
-Returns take_returns(ByteReader& in) {
-  if (const std::uint64_t first = take(in); first != kReturnsBlamed) return take_transferred_returns(in, first);
+Returns take_blamed_returns(ByteReader& in, std::uint64_t first) {
+  if (first != kReturnsBlamed) return take_transferred_returns(in, first);
   const std::uint64_t blame = take(in);
   if (blame == 0 || blame > UINT32_MAX) in.fail();
   Returns returns = take_transferred_returns(in, take(in));
@@ -141,25 +168,38 @@ Returns take_returns(ByteReader& in) {
   return returns;
 }
 
-void put_counts(std::string& out, const ReturnedMessages& counts, Position from) {
+Returns take_returns(ByteReader& in, RoutesTaken& routes) {
+  if (const std::uint64_t first = take(in); first != kReturnsRouted) return take_blamed_returns(in, first);
+  SharedRoute route = take_route(in, routes);
+  Returns returns = take_blamed_returns(in, take(in));
+  returns.route = std::move(route);
+  return returns;
+}
+
+void put_counts(std::string& out, const ReturnedMessages& counts, Position from, RoutesPut& routes) {
   std::uint64_t messages = 0;
   for (const ReturnedRun& run : counts) messages += run.count;
   put(out, messages);
   for (const ReturnedRun& run : counts) {
     put(out, run.first - from);
-    put_returns(out, run.returns);
+    put_returns(out, run.returns, routes);
     from = run.end() - 1;
     if (run.count == 1) continue;
     // The others have equal bytes, so what is written is doubled until all are there.
     const std::size_t begin = out.size();
     put(out, 1);
-    put_returns(out, run.returns);
+    put_returns(out, run.returns, routes);
     const std::size_t end = begin + (out.size() - begin) * (run.count - 1);
     while (out.size() < end) out.append(out, begin, std::min(out.size() - begin, end - out.size()));
   }
 }
 
-ReturnedMessages take_counts(ByteReader& in, Position from) {
+void put_counts(std::string& out, const ReturnedMessages& counts, Position from) {
+  RoutesPut routes;
+  put_counts(out, counts, from, routes);
+}
+
+ReturnedMessages take_counts(ByteReader& in, Position from, RoutesTaken& routes) {
   ReturnedMessages out;
   const std::uint64_t n = take(in);
   if (n > in.remaining()) in.fail();
@@ -168,13 +208,18 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
     if (gap >= kPositionLimit) in.fail();
     from += gap;
     if (from >= kPositionLimit) in.fail();
-    Returns returns = take_returns(in);
+    Returns returns = take_returns(in, routes);
     if (gap == 1 && !out.empty() && out.back().returns == returns)
       ++out.back().count;
     else
       out.push_back({from, std::move(returns)});
   }
   return out;
+}
+
+ReturnedMessages take_counts(ByteReader& in, Position from) {
+  RoutesTaken routes;
+  return take_counts(in, from, routes);
 }
 
 enum AnnexFlags : std::uint8_t {
@@ -483,6 +528,7 @@ std::string encode_chunk_row(const std::vector<EntryRow>& entries) {
   put(out, entries.size());
   LogIndex index = 0;
   Position end = 0;
+  RoutesPut routes;
   for (const EntryRow& e : entries) {
     put(out, e.index - index);
     const bool backwards = e.first < end;
@@ -507,7 +553,7 @@ std::string encode_chunk_row(const std::vector<EntryRow>& entries) {
         put(out, t.body_bytes);
       }
     }
-    if (flags & kCounts) put_counts(out, e.counts, e.first);
+    if (flags & kCounts) put_counts(out, e.counts, e.first, routes);
     if (flags & kKeys) {
       put(out, e.keys.size());
       out += e.keys;
@@ -518,7 +564,7 @@ std::string encode_chunk_row(const std::vector<EntryRow>& entries) {
 
 namespace {
 
-bool take_entry(ByteReader& in, LogIndex& index, Position& end, EntryRow& e) {
+bool take_entry(ByteReader& in, LogIndex& index, Position& end, RoutesTaken& routes, EntryRow& e) {
   const std::uint64_t index_gap = take(in), gap = take(in), count = take(in), bytes = take(in);
   const std::uint8_t flags = in.u8();
   if (!in.ok() || index_gap == 0 || index_gap >= kPositionLimit || gap >= kPositionLimit ||
@@ -551,7 +597,7 @@ bool take_entry(ByteReader& in, LogIndex& index, Position& end, EntryRow& e) {
     }
   }
   if (flags & kCounts) {
-    e.counts = take_counts(in, e.first);
+    e.counts = take_counts(in, e.first, routes);
     if (!e.counts.empty() && e.counts.back().end() > end) return false;
   }
   if (flags & kKeys) e.keys = in.bytes(take(in));
@@ -569,9 +615,10 @@ Result<std::vector<EntryRow>> decode_chunk_row(std::string_view value) {
   std::vector<EntryRow> out;
   LogIndex index = 0;
   Position end = 0;
+  RoutesTaken routes;
   for (std::uint64_t i = 0; i < n; ++i) {
     EntryRow e;
-    if (!take_entry(in, index, end, e)) return damaged("checkpoint chunk");
+    if (!take_entry(in, index, end, routes, e)) return damaged("checkpoint chunk");
     out.push_back(std::move(e));
   }
   if (!in.at_end()) return damaged("checkpoint chunk");

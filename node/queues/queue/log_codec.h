@@ -8,6 +8,7 @@
 #include "node/queues/queue/delivery/delivery_marks.h"
 #include "node/queues/queue/interval_set.h"
 #include "node/queues/queue/publishing/publish_terms.h"
+#include "node/queues/queue/returns/shared_route.h"
 #include "node/queues/queue/run_table.h"
 
 #include <cstdint>
@@ -69,6 +70,7 @@ struct Returns {
   /// from the position, so that neighbours are equal.
   std::uint64_t tenure{0}, number_offset{0};
   std::uint32_t blame{0};  ///< an encoded Blame, or 0; needs the feature flag fair_delivery_limit
+  SharedRoute route{};     ///< the queues that it waits for; needs the feature flag lasting_transfers
   bool operator==(const Returns&) const = default;
 
   TransferId transfer_at(Position p) const { return tenure == 0 ? TransferId{} : TransferId{tenure, p + number_offset}; }

@@ -27,6 +27,7 @@ struct QueueOptions {
   std::uint32_t look_ahead_messages{1 << 20};  ///< whose keys a queue with message groups may know
   MemoryAccount* fingerprints{nullptr};    ///< counts those of the copies; null = they have no share of a budget
   MemoryAccount* stream_references{nullptr};  ///< likewise
+  MemoryAccount* routes{nullptr};             ///< likewise
 };
 
 }  // namespace warren::broker

@@ -10,7 +10,6 @@
 #include "node/message/copy_record.h"
 #include "node/message/delivery_mark.h"
 #include "node/queues/queue/backlog/backlog_logger.h"
-#include "node/queues/queue/delays/stored_route.h"
 #include "node/queues/queue/keys/message_groups.h"
 #include "node/queues/queue/once/outbox.h"
 #include "node/queues/queue/publishing/run_splitter.h"
@@ -63,8 +62,6 @@ CountedDelivery::CountedDelivery(const Delivery& plain, QueueState& state, Use u
     : Delivery(plain) {
   constexpr WorkUnits kCopyCost = 1'000, kCopiedBytesPerUnit = 4;
   codec::Returns returns = state.ledger.failures(position);
-  if (returns.dead())
-    returns.headers = std::string(LetterRoute::decode(returns.headers).added_headers);
   if (state.marks_deliveries() && use != Use::listing &&
       may_have_message_id(message.props(), native_of(message)))
     returns.headers += encoded_mark(state.queue.def().uid, plain);

@@ -204,6 +204,9 @@ std::size_t TakeOver::place_returned(QueueState& state, std::size_t most) {
     const bool in_place = keep_their_places(state, returns);
     returned_ = in_place ? run->end() - 1 : p;
     if (returns.tenure != 0) state.outbox().inherit({p, returns, returned_ + 1 - p});
+    constexpr std::size_t kRouteBytesPerStep = 32;  // Each target of a dead letter is noted.
+    if (returns.dead())
+      steps = std::min(most - 1, steps + returns.route.bytes().size() / kRouteBytesPerStep);
     if (in_place || not_ready_.contains(p)) continue;
     const bool due = returns.until <= state.host.wall_ms();
     not_ready_.insert(p, p + 1);

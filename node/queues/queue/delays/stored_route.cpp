@@ -1,6 +1,7 @@
 #include "node/queues/queue/delays/stored_route.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/varint.h"
 
@@ -27,22 +28,21 @@ std::optional<StoredRoute> StoredRoute::decode(std::string_view bytes) {
   return route;
 }
 
-std::string LetterRoute::encode() const {
-  std::string out(StoredRoute::kMark);
-  put_varint(out, awaited.size());
-  for (const std::uint64_t uid : awaited) put_varint(out, uid);
-  return out.append(added_headers);
+std::string_view route_in(const codec::Returns& mark) {
+  if (mark.route) return mark.route.bytes();
+  const bool has_unshared = !mark.dead() && mark.headers.starts_with(StoredRoute::kMark);
+  return has_unshared ? mark.headers : std::string_view();
 }
 
-LetterRoute LetterRoute::decode(std::string_view bytes) {
-  if (!bytes.starts_with(StoredRoute::kMark)) return {{}, bytes};
-  ByteReader in(bytes.substr(StoredRoute::kMark.size()));
-  LetterRoute route;
-  for (std::uint64_t left = take_varint(in); left > 0 && in.ok(); --left)
-    route.awaited.push_back(take_varint(in));
-  if (!in.ok()) return {};
-  route.added_headers = bytes.substr(bytes.size() - in.remaining());
-  return route;
+void set_route_in(codec::Returns& mark, std::string route, bool may_share,
+                  std::size_t unshared_bytes_max) {
+  if (!may_share && route.size() > unshared_bytes_max) route.clear();
+  if (route.empty() && route_in(mark).empty()) return;
+  if (route.empty()) route = StoredRoute::kMark;
+  if (may_share || mark.route)
+    mark.route = SharedRoute(std::move(route));
+  else
+    mark.headers = std::move(route);
 }
 
 }  // namespace warren::broker

@@ -13,10 +13,6 @@ namespace warren::broker {
 namespace {
 
 constexpr Bound<Millis> kFirstLetterPause{"pause of a letter", 1'000, 250};
-/// The waiting messages share these bytes for their routes, which limits the memory of each copy
-/// and the rows of a checkpoint. A short route is smaller than the rest of its mark.
-constexpr Bound<std::size_t> kSharedRouteBytes{"bytes of stored routes", 16 << 20, 64 << 10};
-constexpr std::size_t kShortRouteBytes = 64;
 
 std::size_t memory_of(const LettersByTarget& letters) {
   constexpr std::size_t kTargetBytes = 112, kRangeBytes = 48;
@@ -71,17 +67,17 @@ bool Outbox::lacks_decision(Position p) const {
 /// A restore or a standby may have brought a route already.
 void Outbox::decide(Position p, std::string route) {
   codec::Returns mark = state_.ledger.failures(p);
-  if (!route.empty() && !StoredRoute::decode(mark.headers) &&
-      has_room_for(route, 0, StoredRoute::kMark.size()))
-    mark.headers = std::move(route);
+  if (!StoredRoute::decode(route_in(mark))) set_route(mark, std::move(route));
   numbers_.decide(p, std::move(mark));
 }
 
 void Outbox::inherit(const codec::ReturnedRun& run) {
   numbers_.inherit(run);
-  if (!run.returns.dead() || run.returns.is_parcel()) return;
-  for (const metadata::QueueUid target : LetterRoute::decode(run.returns.headers).awaited)
-    for (Position p = run.first; p < run.end(); ++p) letter_routes().awaited.add(p, target);
+  const auto route = run.returns.dead() ? StoredRoute::decode(route_in(run.returns)) : std::nullopt;
+  if (!route) return;
+  for (const TargetLines::Stop& stop : route->stops)
+    for (Position p = run.first; p < run.end() && stop.queue_uid != 0; ++p)
+      letter_routes().awaited.add(p, stop.queue_uid);
 }
 
 void Outbox::finish(Position p) {
@@ -188,31 +184,28 @@ std::map<metadata::QueueUid, std::uint64_t> Outbox::debts(TransferKind kind) con
   return debts;
 }
 
-/// The route would replace `stored` bytes, and `fixed` bytes of it are needed without any target.
-bool Outbox::has_room_for(std::string_view route, std::size_t stored, std::size_t fixed) const {
-  const std::size_t share = std::max(
-      kShortRouteBytes, kSharedRouteBytes / (state_.unready.count<MessageState::dying>() + 1));
-  return route.size() <= kAddedHeadersBytesMax && route.size() <= std::max(stored, fixed + share);
+/// Release 0.8.0 repeats a route for each message, so the waiting messages divide some bytes among
+/// their routes until the feature flag is enabled.
+void Outbox::set_route(codec::Returns& mark, std::string route) const {
+  constexpr std::size_t kDividedBytes = 16 << 20, kShortRouteBytes = 66;
+  const std::size_t share = kDividedBytes / (state_.unready.count<MessageState::dying>() + 1);
+  const std::size_t most = std::max({share, kShortRouteBytes, mark.headers.size()});
+  set_route_in(mark, std::move(route), state_.host.has_lasting_transfers(),
+               std::min(most, kAddedHeadersBytesMax));
 }
 
 void Outbox::log_route(Position p, TransferKind kind) {
-  codec::Returns mark = state_.ledger.failures(p);
-  std::string route, revocation(StoredRoute::kMark);
+  const codec::Returns before = state_.ledger.failures(p);
+  codec::Returns mark = before;
   if (kind == TransferKind::due) {
-    route = lines(kind).route_to_store(p);
-  } else {
-    if (!state_.leads || !mark.dead() || !state_.host.has_lasting_transfers()) return;
-    const std::string_view added = LetterRoute::decode(mark.headers).added_headers;
-    const LetterRoute letter{letter_routes().awaited.targets_of(p), added};
-    if (!letter.awaited.empty()) route = letter.encode();
-    revocation = LetterRoute{{}, added}.encode();
+    set_route(mark, lines(kind).route_to_store(p));
+  } else if (state_.leads && mark.dead() && state_.host.has_lasting_transfers()) {
+    StoredRoute route;
+    for (const metadata::QueueUid target : letter_routes().awaited.targets_of(p))
+      route.stops.push_back({0, target});
+    set_route(mark, route.stops.empty() ? std::string() : route.encode());
   }
-  if (route.empty() || !has_room_for(route, mark.headers.size(), revocation.size())) {
-    if (!mark.headers.starts_with(StoredRoute::kMark)) return;
-    route = std::move(revocation);
-  }
-  if (route == mark.headers) return;
-  mark.headers = std::move(route);
+  if (mark == before) return;
   state_.ledger.set_failures(p, std::move(mark));
   if (kind == TransferKind::letter)
     pending_->unlogged_routes = range_around(pending_->unlogged_routes, {p, p + 1});

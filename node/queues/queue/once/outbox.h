@@ -10,7 +10,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "node/message/transfer_ways.h"
@@ -82,7 +81,7 @@ class Outbox {
   TransferId decide(const Held& held, DeathReason reason);
   /// Whether a due message must get a number before it leaves, and has none yet.
   bool lacks_decision(Position p) const;
-  /// Numbers such a message. Its encoded route is logged in the same mark, if it fits.
+  /// Numbers such a message. Its encoded route is logged in the same mark.
   void decide(Position p, std::string route);
   /// For the decisions that the caller logs together with their messages.
   TransferNumbers& numbers() { return numbers_; }
@@ -145,7 +144,7 @@ class Outbox {
 
   Pending& pending();
   bool gives_number(const Held& held) const;
-  bool has_room_for(std::string_view route, std::size_t stored, std::size_t fixed) const;
+  void set_route(codec::Returns& mark, std::string route) const;
   void begin_attempt(Position p, TransferKind kind);
 
   QueueState& state_;

@@ -18,7 +18,12 @@ std::uint16_t place_in_return_page(Position page, Position p) {
 
 bool has_only_counts(const codec::Returns& returns) {
   return returns.until == 0 && returns.before == 0 && returns.tenure == 0 &&
-         returns.headers.empty();
+         returns.headers.empty() && !returns.route;
+}
+
+std::size_t memory_of_route(std::string_view route) {
+  constexpr std::size_t kNodeBytes = 160;
+  return kNodeBytes + route.size();
 }
 
 }  // namespace
@@ -76,6 +81,24 @@ codec::ReturnedMessages ReturnTable::runs_in(Range range) const {
   return runs;
 }
 
+void ReturnTable::count_added(const Stretch& stretch) {
+  ++all_->stretches;
+  if (stretch.whole && stretch.whole->route)
+    ++all_->routes.at(stretch.whole->route.bytes()).stretches;
+}
+
+void ReturnTable::count_removed(const Stretch& stretch) {
+  --all_->stretches;
+  if (stretch.whole && stretch.whole->route) release(stretch.whole->route.bytes());
+}
+
+void ReturnTable::release(std::string_view route) {
+  const auto found = all_->routes.find(route);
+  if (--found->second.stretches != 0) return;
+  all_->route_bytes -= memory_of_route(route);
+  all_->routes.erase(found);
+}
+
 /// Returns the first stretch behind the gap.
 ReturnTable::Page::iterator ReturnTable::cut_out(Page& page, std::uint16_t first,
                                                  std::uint16_t end) {
@@ -84,14 +107,16 @@ ReturnTable::Page::iterator ReturnTable::cut_out(Page& page, std::uint16_t first
     const std::uint16_t former_end = std::exchange(at->end, first);
     all_->messages -= static_cast<std::uint64_t>(std::min(former_end, end) - first);
     if (former_end > end) {
-      ++all_->stretches;
+      count_added(*at);
       return page.insert(std::next(at), Stretch(end, former_end, at->returns()));
     }
     ++at;
   }
   auto behind = at;
-  for (; behind != page.end() && behind->end <= end; ++behind, --all_->stretches)
+  for (; behind != page.end() && behind->end <= end; ++behind) {
     all_->messages -= static_cast<std::uint64_t>(behind->end - behind->first);
+    count_removed(*behind);
+  }
   if (behind != page.end() && behind->first < end)
     all_->messages -= static_cast<std::uint64_t>(end - std::exchange(behind->first, end));
   return page.erase(at, behind);
@@ -106,22 +131,35 @@ void ReturnTable::set_in_page(Page& page, std::uint16_t first, std::uint16_t end
       behind != page.begin() && std::prev(behind)->end == first && std::prev(behind)->has(returns);
   if (joins_previous && joins_next) {
     std::prev(behind)->end = behind->end;
+    count_removed(*behind);
     page.erase(behind);
-    --all_->stretches;
     if (page.size() * 8 < page.capacity()) page.shrink_to_fit();
   } else if (joins_previous) {
     std::prev(behind)->end = end;
   } else if (joins_next) {
     behind->first = first;
   } else {
-    page.insert(behind, Stretch(first, end, returns));
-    ++all_->stretches;
+    count_added(*page.insert(behind, Stretch(first, end, returns)));
   }
 }
 
-void ReturnTable::set(Range range, const codec::Returns& returns) {
+void ReturnTable::set(Range range, const codec::Returns& returns, MemoryAccount* account) {
   if (range.first >= range.end) return;
   if (!all_) all_ = std::make_unique<All>();
+  if (!returns.route) return set_in_pages(range, returns);
+  const auto [known, is_new] =
+      all_->routes.try_emplace(returns.route.bytes(), Route{returns.route});
+  Route& route = known->second;
+  if (is_new) all_->route_bytes += memory_of_route(known->first);
+  if (is_new && account != nullptr) route.charge.set(*account, memory_of_route(known->first));
+  codec::Returns sharing = returns;
+  sharing.route = route.shared;
+  ++route.stretches;  // The range may replace the last stretch that has the route.
+  set_in_pages(range, sharing);
+  release(sharing.route.bytes());
+}
+
+void ReturnTable::set_in_pages(Range range, const codec::Returns& returns) {
   for (Position page = return_page_of(range.first); page < range.end; page += kReturnsPerPage)
     set_in_page(all_->pages[page], place_in_return_page(page, range.first),
                 place_in_return_page(page, range.end), returns);
@@ -147,7 +185,8 @@ void ReturnTable::erase_equal(Range range, const codec::Returns& returns) {
 
 std::size_t ReturnTable::memory_bytes() const {
   constexpr std::size_t kPageBytes = 96;
-  return all_ ? sizeof(All) + all_->pages.size() * kPageBytes + all_->stretches * sizeof(Stretch)
+  return all_ ? sizeof(All) + all_->pages.size() * kPageBytes + all_->stretches * sizeof(Stretch) +
+                    all_->route_bytes
               : 0;
 }
 

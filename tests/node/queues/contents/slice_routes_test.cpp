@@ -36,6 +36,11 @@ TEST(SliceRoutesTest, RoutesThatAreHeldBackNameTheSameTargetsInALaterSlice) {
   EXPECT_EQ(stored_route_of(later, 9, {1, 2, 3}), (StoredRoute{false, {{30, 1}}}.encode()));
 }
 
+TEST(SliceRoutesTest, ARouteMayHaveMoreTargetsThanItsShortCountHolds) {
+  const SliceRoutes routes{{{10}}, {{1, false, std::vector<std::uint32_t>(70'000, 0)}}};
+  EXPECT_TRUE(SliceRoutes::decode(routes.encode()) == routes);
+}
+
 TEST(SliceRoutesTest, DamagedBytesAreRefusedOrNameOnlyTargetsThatExist) {
   const SliceRoutes routes = sample_slice_routes();
   const std::string bytes = routes.encode();

@@ -1,4 +1,5 @@
 // The queue of a delayed exchange: its messages leave it when they are due.
+#include "node/queues/queue/delays/stored_route.h"
 #include "tests/node/queues/queue/queue_fixture.h"
 
 namespace warren::broker::test {
@@ -90,15 +91,26 @@ TEST_F(StoredRouteTest, TheNextLeaderStartsOverOnlyIfNoQueueHasTheMessage) {
   EXPECT_EQ(attempt({2, 4}), Targets{});
 }
 
-TEST_F(StoredRouteTest, ARouteThatIsTooLongRevokesTheStoredOne) {
-  delay("m", 0);
-  attempt({1});
-  restart();
+TEST_F(StoredRouteTest, ARouteToThousandsOfQueuesOutlastsARestartAndACheckpoint) {
   Targets many;
-  while (many.size() < 500) many.push_back(many.size() + 2);
+  while (many.size() < 2'000) many.push_back(many.size() + 2);
+  delay("m", 0);
   ASSERT_EQ(attempt(many), many);
   restart();
-  EXPECT_EQ(attempt({1, 2}), (Targets{1, 2}));
+  checkpoint();
+  restart();
+  EXPECT_EQ(attempt({1, 2, 2'001}), (Targets{2, 2'001}));
+}
+
+TEST(UnsharedRouteTest, WithoutTheFeatureFlagARouteHasTheFormAndTheLimitOfRelease080) {
+  const std::string route = StoredRoute{true, {{1, 1}}}.encode();
+  codec::Returns mark;
+  set_route_in(mark, route, false);
+  EXPECT_TRUE(mark.headers == route && !mark.route);
+  set_route_in(mark, route + std::string(kAddedHeadersBytesMax, 'x'), false);
+  EXPECT_TRUE(mark.headers == StoredRoute::kMark && !mark.route);
+  set_route_in(mark, route, true);
+  EXPECT_EQ(route_in(mark), route);
 }
 
 TEST_F(DelaysTest, AfterARestartWhatIsOverdueLeavesInOrder) {

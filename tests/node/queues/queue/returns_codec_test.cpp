@@ -4,6 +4,7 @@
 #include "node/message/added_headers.h"
 #include "node/message/return_counts.h"
 #include "node/queues/queue/log_codec.h"
+#include "node/queues/queue/returns/return_table.h"
 
 namespace warren::broker::codec {
 namespace {
@@ -13,6 +14,7 @@ ReturnedMessages returns_of_each_form() {
   const std::uint32_t failed = ReturnCounts{3, 2}.encode();
   Returns dead = Returns::of_dead(failed, true, 100);
   dead.headers = "pairs";
+  dead.route = SharedRoute("route");
   return {{1, {2, 0}}, {2, {1, kLater}}, {3, {failed, kLater}}, {4, {1, 0, "pairs"}}, {5, dead}};
 }
 
@@ -36,6 +38,42 @@ TEST(ReturnsCodecTest, CutOrOversizedHeadersAreDamage) {
     EXPECT_FALSE(decode_returned(record.substr(0, size)).has_value()) << size;
   const Returns oversized{1, 0, std::string(kAddedHeadersBytesMax + 1, 'x')};
   EXPECT_FALSE(decode_returned(encode_returned({{1, oversized}})).has_value());
+}
+
+constexpr std::size_t kLongRouteBytes = 50'000;
+
+/// Each call makes new bytes.
+Returns with_long_route(char letter, std::uint32_t count = 0) {
+  return {.count = count, .route = SharedRoute(std::string(kLongRouteBytes, letter))};
+}
+
+TEST(ReturnsCodecTest, ARecordAndACheckpointRowHaveEachRouteOnce) {
+  ReturnedMessages all;
+  std::vector<EntryRow> entries;
+  for (Position p = 1; p < 100; p += 4) {
+    all.push_back({p, with_long_route(p % 8 == 1 ? 'a' : 'b'), 3});
+    entries.push_back({p, p, 4, 1, {}, {}, {}, {all.back()}});
+  }
+  const std::string record = encode_returned(all), row = encode_chunk_row(entries);
+  EXPECT_LT(std::max(record.size(), row.size()), 3 * kLongRouteBytes);
+  EXPECT_TRUE(decode_returned(record)->counts == all);
+  EXPECT_TRUE(decode_chunk_row(row)->back().counts == entries.back().counts);
+}
+
+TEST(ReturnsCodecTest, ATableChargesEachRouteOnceForAsLongAsAMessageHasIt) {
+  MemoryAccount account;
+  ReturnTable table;
+  table.set({1, 3'000}, with_long_route('a'), &account);
+  for (Position p = 2; p < 100; p += 2) table.set({p, p + 1}, with_long_route('a', 1), &account);
+  table.set({3'000, 3'001}, with_long_route('b'), &account);
+  table.set({3'000, 3'001}, with_long_route('b', 1), &account);
+  EXPECT_EQ(account.used() / kLongRouteBytes, 2U);
+  EXPECT_EQ(table.memory_bytes() / kLongRouteBytes, 2U);
+  table.set({1, 200}, with_long_route('a'), &account);
+  table.erase({1, 2'999});
+  EXPECT_EQ(account.used() / kLongRouteBytes, 2U);
+  table.set({2'999, 3'000}, {1}, &account);
+  EXPECT_EQ(account.used() / kLongRouteBytes, 1U);
 }
 
 TEST(ReturnsCodecTest, AFullQueueKeepsHeadersButTakesNoneForFurtherMessages) {
