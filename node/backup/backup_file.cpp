@@ -6,6 +6,7 @@
 #include <random>
 #include <set>
 
+#include "base/bytes.h"
 #include "base/json_text.h"
 #include "base/plumbing/json_reader.h"
 #include "node/backup/json_fields.h"
@@ -31,7 +32,7 @@ class SummaryBuilder {
  public:
   Result<> take(const Section& section) {
     const std::uint64_t offset = section.place.offset;
-    if (section.type < SectionType::header || section.type > SectionType::routes)
+    if (section.type < SectionType::header || section.type > SectionType::transfers)
       return take_unknown(section);
     const SectionType expected = !has_header_                    ? SectionType::header
                                  : summary.definitions.is_null() ? SectionType::definitions
@@ -39,7 +40,9 @@ class SummaryBuilder {
     if (std::min(section.type, SectionType::queue) != expected ||
         (routes_ && section.type != SectionType::messages))
       return damaged_at(offset, "the section is out of order");
-    if (section.type == SectionType::routes) return take_routes(section);
+    if (section.type == SectionType::routes || section.type == SectionType::letter_routes)
+      return take_routes(section);
+    if (section.type == SectionType::transfers) return take_transfers(section);
     if (section.type == SectionType::messages) return take_messages(section);
     json::value object = parse_object(section.content);
     if (object.is_null()) return damaged_at(offset, "the section is not a JSON object");
@@ -84,6 +87,7 @@ class SummaryBuilder {
     queue.type = text_field(object, "type");
     queue.id = {text_field(object, "vhost"), text_field(object, "name"), queue.type == "delayed"};
     queue.definition = value_in(object, "definition");
+    queue.uid = number_in(object, "uid");
     if (number_in(object, "number") != summary.queues.size() || !names_.insert(queue.id).second)
       return damaged_at(offset, "the queue's number or name is not valid");
     summary.queues.push_back({std::move(queue)});
@@ -93,7 +97,24 @@ class SummaryBuilder {
   Result<> take_routes(const Section& section) {
     const auto decoded = broker::SliceRoutes::decode(section.content);
     if (!decoded) return damaged_at(section.place.offset, "the routes are not valid");
-    routes_ = {section.place, decoded->routes.front().position, decoded->routes.back().position};
+    routes_ = {section.place, decoded->routes.front().position, decoded->routes.back().position,
+               section.type == SectionType::routes};
+    return {};
+  }
+
+  Result<> take_transfers(const Section& section) {
+    ByteReader in(section.content);
+    const std::uint32_t number = in.u32();
+    auto decoded = broker::SliceTransfers::decode(in.bytes(in.remaining()));
+    if (!in.ok() || !decoded || number >= summary.queues.size())
+      return damaged_at(section.place.offset, "the transfers are not valid");
+    broker::SliceTransfers& all = summary.queues[number].transfers;
+    for (const auto& decision : decoded->decisions) {
+      if (!all.decisions.empty() && decision.position < all.decisions.back().end())
+        return damaged_at(section.place.offset, "the transfers are out of order");
+      all.add(decision);
+    }
+    if (!decoded->receipts.empty()) all.receipts = std::move(decoded->receipts);
     return {};
   }
 
@@ -113,7 +134,8 @@ class SummaryBuilder {
     for (const auto& returned : slice.returned)
       part.may_leave |= returned.state != broker::ContentsSlice::Returned::State::ready;
     if (const auto routes = std::exchange(routes_, std::nullopt)) {
-      if (!queue.queue.id.delayed || routes->first < slice.from || routes->last >= slice.next)
+      if (queue.queue.id.delayed != routes->is_of_exchange || slice.stream ||
+          routes->first < slice.from || routes->last >= slice.next)
         return damaged_at(offset, "the routes before the section belong to other messages");
       part.routes = routes->place;
     }
@@ -139,6 +161,7 @@ class SummaryBuilder {
   struct Routes {
     SectionPlace place;
     std::uint64_t first, last;
+    bool is_of_exchange;
   };
 
   bool has_header_{false};
@@ -173,6 +196,7 @@ Result<> BackupWriter::begin(BackupHeader header, const json::value& definitions
 Result<std::uint32_t> BackupWriter::add_queue(SavedQueue queue) {
   const auto number = static_cast<std::uint32_t>(summary_.queues.size());
   json::object object{{"number", number}, {"type", queue.type}};
+  if (queue.uid != 0) object["uid"] = queue.uid;
   set_text_field(object, "vhost", queue.id.vhost);
   set_text_field(object, "name", queue.id.name);
   object["definition"] = std::exchange(queue.definition, nullptr);
@@ -188,9 +212,10 @@ Result<> BackupWriter::add_messages(std::uint32_t number, const broker::Contents
     return make_error(Errc::internal,
                       fmt::format("the messages of {} go on at position {}, not at {}",
                                   describe(queue.queue.id), slice.from, queue.next()));
+  if (auto written = add_transfers(number, {slice.transfers.decisions}); !written) return written;
+  const auto routes = queue.queue.id.delayed ? SectionType::routes : SectionType::letter_routes;
   if (!slice.routes.empty())
-    if (auto written = write(SectionType::routes, slice.routes.encode(), true); !written)
-      return written;
+    if (auto written = write(routes, slice.routes.encode(), true); !written) return written;
   const std::uint64_t body_bytes = encode_messages(number, slice, section_);
   count_part(summary_, queue, {{}, slice.next, slice.messages()}, body_bytes);
   if (section_.size() < kWriteBesideBytes) return write(SectionType::messages, section_);
@@ -200,6 +225,13 @@ Result<> BackupWriter::add_messages(std::uint32_t number, const broker::Contents
     return frames_.write(SectionType::messages, section_in_writing_);
   });
   return {};
+}
+
+Result<> BackupWriter::add_transfers(std::uint32_t queue, const broker::SliceTransfers& transfers) {
+  if (transfers.empty()) return {};
+  std::string section;
+  ByteWriter(section).u32(queue);
+  return write(SectionType::transfers, section + transfers.encode(), true);
 }
 
 void BackupWriter::mark_incomplete(std::uint32_t queue, std::string why) {

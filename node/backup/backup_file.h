@@ -43,6 +43,7 @@ struct QueueSummary {
   std::uint64_t messages{0}, body_bytes{0};
   std::string incomplete{};  ///< why messages may be missing; empty if none are
   std::vector<QueuePart> parts{};
+  broker::SliceTransfers transfers{};  ///< all decisions, and the last receipts
   std::uint64_t next() const { return parts.empty() ? 1 : parts.back().next; }
 };
 
@@ -67,12 +68,16 @@ class BackupWriter {
   Result<> begin(BackupHeader header, const boost::json::value& definitions);
   /// Returns the queue's number.
   Result<std::uint32_t> add_queue(SavedQueue queue);
+  /// Leaves out the slice's receipts.
   /// Errors: internal, if the slice does not begin where the queue's last one ended.
   Result<> add_messages(std::uint32_t queue, const broker::ContentsSlice& slice);
+  /// Receipts replace the earlier ones. Order: after all messages that they cover.
+  Result<> add_transfers(std::uint32_t queue, const broker::SliceTransfers& transfers);
   void mark_incomplete(std::uint32_t queue, std::string why);
   Result<> finish(std::uint64_t ended_ms);
 
-  /// Describes what has been written. It has no definitions, and its parts have only counts.
+  /// Describes what has been written. It has no definitions, and no transfers, and its parts have
+  /// only counts.
   const BackupSummary& summary() const { return summary_; }
 
  private:

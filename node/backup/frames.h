@@ -32,7 +32,9 @@ enum class SectionType : std::uint8_t {
   queue = 3,
   messages = 4,
   end = 5,
-  routes = 6,  ///< optional
+  routes = 6,  ///< this and the following ones are optional
+  letter_routes = 7,
+  transfers = 8,
 };
 
 /// Takes all of the bytes, or fails.

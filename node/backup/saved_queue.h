@@ -29,6 +29,7 @@ struct SavedQueue {
   std::string type{};  ///< classic, quorum, stream or delayed
   /// The object of the definitions that declares the queue or the exchange.
   boost::json::value definition{};
+  std::uint64_t uid{0};  ///< in the saved cluster, whose receipts name it; 0 if it is unknown
 };
 
 /// All queues and exchanges of a definitions document. The values point into it. Only a catalogue

@@ -42,7 +42,8 @@ PlaceRecord::PlaceRecord(broker::Broker& broker, const metadata::ParameterDef& s
                 : broker::shovel_place_name(shovel)) {}
 
 /// A record from a backup has no pass, and one from a former primary has an earlier epoch. Their
-/// places are taken over, although the stream has another uid here.
+/// places are taken over, although the stream has another uid here. A restore may name a tenure
+/// for which it has given the queues their receipts.
 std::optional<shovel::StreamStart> PlaceRecord::open(const std::string& job,
                                                      metadata::QueueUid stream) {
   const std::string hash = fmt::format("{:016x}", fnv1a_64(job));
@@ -65,7 +66,9 @@ std::optional<shovel::StreamStart> PlaceRecord::open(const std::string& job,
   const auto place =
       has_job && !is_own && ended_tenure_ == 0 ? place_in_record(record) : std::nullopt;
   if (!std::exchange(is_proposed_, true)) {
-    pass_ = {stream, new_tenure()};
+    const boost::json::value& restored = value_in(record, "restored");
+    const bool has_receipts = place && stream != 0 && number_in(restored, "stream") == stream;
+    pass_ = {stream, has_receipts ? number_in(restored, "tenure") : new_tenure()};
     since_ms_ = place ? integer_in(record, "since_ms") : broker_.env().wall_ms();
   }
   store(place, false);

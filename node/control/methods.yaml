@@ -222,7 +222,7 @@ actions:
   backup_catalogue:
     arguments: '`restore` (the key of a restore)'
     result: '{"now_ms","cluster_name","product_version","nodes","queues":[{uid, vhost, name, type}]} with the durable
-      queues and delayed exchanges; "inert_queues", which is always true; "run" if that restore
+      queues and delayed exchanges; "inert_queues", which is always true; "carried_transfers" if a load takes receipts; "run" if that restore
       is unfinished; "restore_refusal" if the cluster cannot be restored into'
   backup_started, backup_failed, restore_failed:
     arguments: '`backup_id` `backup_file` [`reason`]'
@@ -638,12 +638,12 @@ contents:
       have "vhost","name","delays","type","bytes","followers"'
   read_contents:
     arguments: '`queues`[{`from` (1), `until`, `max_bytes` (1 MiB), `mirror`, `live_from` (1)}], `max_bytes` (4
-      MiB, for all items), `leader`, `routes`'
+      MiB, for all items), `leader`, `routes`, `transfers`'
     result: '{"queues":[{"uid","size","next","more","end","count","messages","version","live_next"}],"raw_bytes"}'
   load_contents:
     arguments: '`queues`[{`source`, `mirror`, `protects`, `unused_at`, `restore`, `leaving_below`, `retry`,
       `transient` (the queue need not be durable), `size`}], `raw_bytes`'
-    result: '{"queues":[{"next","added","removed","messages","published","gap"}]}'
+    result: '{"queues":[{"next","added","removed","messages","published","gap","end"}]}'
   follow_stream:
     arguments: '`queues`[{`size`}], `raw_bytes` (a migration''s request, see `node/queues/stream/follow_exchange.h`)'
     result: '{"queues":[{"size"}],"raw_bytes"}'

@@ -12,7 +12,7 @@ namespace warren::broker {
 namespace {
 
 /// Only a slice with one of these parts has a version above 1.
-constexpr std::uint8_t kSliceWithTracking = 2, kSliceWithRoutes = 3;
+constexpr std::uint8_t kSliceWithTracking = 2, kSliceWithRoutes = 3, kSliceWithTransfers = 4;
 /// A queue's positions stay far below 2^48, the limit of its log records.
 constexpr std::uint64_t kSlicePositionLimit = std::uint64_t{1} << 47;
 /// A queue's log keeps a retry time in 43 bits.
@@ -76,12 +76,24 @@ void take_mirror_part(ByteReader& in, ContentsSlice& slice) {
   if (slice.window.end > slice.from || slice.anchor >= slice.from) in.fail();
 }
 
-void take_slice_routes(ByteReader& in, ContentsSlice& slice) {
-  auto routes = SliceRoutes::decode(in.str32());
+void take_slice_routes(ByteReader& in, std::string_view bytes, ContentsSlice& slice) {
+  auto routes = SliceRoutes::decode(bytes);
   if (!routes || slice.stream || routes->routes.back().position >= slice.next)
     in.fail();
   else
     slice.routes = std::move(*routes);
+}
+
+/// The other two parts precede the transfers, and may be empty.
+void take_slice_transfers(ByteReader& in, ContentsSlice& slice) {
+  slice.tracking = in.str32();
+  if (const std::string_view routes = in.str32(); !routes.empty())
+    take_slice_routes(in, routes, slice);
+  auto transfers = SliceTransfers::decode(in.str32());
+  if (!transfers || (!slice.stream && !slice.tracking.empty()))
+    in.fail();
+  else
+    slice.transfers = std::move(*transfers);
 }
 
 bool has_whole_records(const ContentsSlice& slice) {
@@ -114,9 +126,10 @@ std::uint64_t ContentsSlice::messages() const {
 }
 
 std::string encode_slice(const ContentsSlice& slice) {
-  const int version = !slice.tracking.empty() ? kSliceWithTracking
-                      : !slice.routes.empty() ? kSliceWithRoutes
-                                              : 1;
+  const int version = !slice.transfers.empty()  ? kSliceWithTransfers
+                      : !slice.tracking.empty() ? kSliceWithTracking
+                      : !slice.routes.empty()   ? kSliceWithRoutes
+                                                : 1;
   std::string out{static_cast<char>(version), static_cast<char>(slice.stream)};
   put_slice_numbers(out, {slice.from, slice.source_first, slice.source_end, slice.delivered_below,
                           slice.stretches.size()});
@@ -144,8 +157,11 @@ std::string encode_slice(const ContentsSlice& slice) {
   }
   put_slice_numbers(out, {slice.anchor});
   ByteWriter(out).u64(slice.anchor_fingerprint);
-  if (version == kSliceWithTracking) ByteWriter(out).str32(slice.tracking);
-  if (version == kSliceWithRoutes) ByteWriter(out).str32(slice.routes.encode());
+  const bool has_all = version == kSliceWithTransfers;
+  if (has_all || version == kSliceWithTracking) ByteWriter(out).str32(slice.tracking);
+  if (has_all || version == kSliceWithRoutes)
+    ByteWriter(out).str32(slice.routes.empty() ? std::string() : slice.routes.encode());
+  if (has_all) ByteWriter(out).str32(slice.transfers.encode());
   out.reserve(out.size() + slice.records.size());
   out.append(slice.records);
   return out;
@@ -154,7 +170,7 @@ std::string encode_slice(const ContentsSlice& slice) {
 Result<ContentsSlice> decode_slice(std::string_view bytes) {
   ByteReader in(bytes);
   const std::uint8_t version = in.u8();
-  if (in.ok() && version > kSliceWithRoutes)
+  if (in.ok() && version > kSliceWithTransfers)
     return make_error(Errc::unsupported, "the messages are in the format of a later release");
   if (bytes.empty() || bytes.front() == 0) in.fail();
   ContentsSlice slice;
@@ -168,7 +184,8 @@ Result<ContentsSlice> decode_slice(std::string_view bytes) {
   take_mirror_part(in, slice);
   if (version == kSliceWithTracking) slice.tracking = in.str32();
   if (version == kSliceWithTracking && (slice.tracking.empty() || !slice.stream)) in.fail();
-  if (version == kSliceWithRoutes) take_slice_routes(in, slice);
+  if (version == kSliceWithRoutes) take_slice_routes(in, in.str32(), slice);
+  if (version == kSliceWithTransfers) take_slice_transfers(in, slice);
   slice.records = in.bytes(in.remaining());
   if (!in.ok() || slice.from == 0 || slice.source_first == 0 || !has_whole_records(slice))
     return make_error(Errc::corruption, "a slice of a queue's messages is damaged");

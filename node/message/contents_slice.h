@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "node/message/slice_routes.h"
+#include "node/message/slice_transfers.h"
 
 namespace warren::broker {
 
@@ -55,9 +56,11 @@ struct ContentsSlice {
   /// The stream protocol's stored offsets and publishing ids, if the stream has any. Only the slice
   /// that ends a read has them (node/queues/stream/stream_requests.h).
   std::string tracking;
-  /// Of the stretches and of `window`, if they belong to an exchange. Each of these messages is
-  /// also in `returned`.
+  /// Of the stretches and of `window`. Each of these messages is also in `returned`.
   SliceRoutes routes;
+  /// Only for a backup. The decisions are of messages in `returned`. The receipts belong to the
+  /// queue's messages below `source_end`.
+  SliceTransfers transfers;
 
   // ---- only for a mirror, which also follows what happens to the messages below `from`
   Positions window;             ///< `live` has every live position in here

@@ -1,5 +1,5 @@
 #pragma once
-// The queues that the due messages of an exchange wait for, in a form that another cluster can use.
+// The queues that due messages or dead letters wait for, in a form that another cluster can use.
 // docs/reference/backup-format.md describes the bytes.
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 namespace warren::broker {
 
 struct SliceRoutes {
-  /// A queue in the virtual host of the exchange.
+  /// A queue in the virtual host of the source.
   struct Target {
     /// A queue that was deleted, or is not durable, is known only by its hash.
     enum class Kind : std::uint8_t { unnamed, queue, exchange };

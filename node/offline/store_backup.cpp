@@ -40,15 +40,18 @@ Result<> write_stored_queue(const ClosedStore& closed, const metadata::QueueDef&
   const auto number = writer.add_queue(std::move(saved));
   if (!number) return number.error();
   Result<> written;
+  broker::SliceTransfers received;
   auto read = each_stored_slice(
       store, queue, kStoreSliceBytes,
       [&](const std::string& bytes) -> Result<> {
-        const auto slice = broker::decode_slice(bytes);
+        auto slice = broker::decode_slice(bytes);
         if (!slice) return slice.error();
         written = writer.add_messages(*number, *slice);
+        received.receipts = std::move(slice->transfers.receipts);
         return written;
       },
-      broker::targets_by_uid(closed.catalogue(), queue));
+      broker::targets_by_uid(closed.catalogue()));
+  if (written) written = writer.add_transfers(*number, received);
   if (!written) return written;
   if (read) read = closed.check_writes(queue);
   if (!read)
@@ -99,8 +102,8 @@ Result<> write_store_backup(const ClosedStore& closed, const backup::Selection& 
     if (definition == declared.end())
       return make_error(Errc::internal, describe(name) + ": the exported definitions lack it");
     const char* type = name.delayed ? "delayed" : metadata::queue_type_name(queue->type);
-    if (auto written =
-            write_stored_queue(closed, *queue, {name, type, *definition->second}, writer);
+    if (auto written = write_stored_queue(closed, *queue,
+                                          {name, type, *definition->second, queue->uid}, writer);
         !written)
       return written;
   }

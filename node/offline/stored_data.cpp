@@ -121,6 +121,7 @@ Result<void> visit_slices(broker::ContentsSource& source, std::size_t max_bytes,
                           ReplayGaps& gaps) {
   broker::ReadRequest request;
   request.find_target = find_target;
+  request.transfers = find_target != nullptr;
   request.max_bytes = std::max<std::size_t>(1, max_bytes);
   for (bool more = true; more;) {
     broker::SliceReader reader(request);
@@ -133,8 +134,8 @@ Result<void> visit_slices(broker::ContentsSource& source, std::size_t max_bytes,
     broker::ReadOutcome read = reader.finish();
     more = read.more;
     request.from = read.next;
-    if (read.count == 0) break;
-    if (auto visited = visit(std::move(read.slice)); !visited) return visited;
+    if (read.count == 0 && !request.transfers) break;
+    if (auto visited = visit(std::move(read.slice)); !visited || read.count == 0) return visited;
   }
   return {};
 }

@@ -42,6 +42,7 @@ Result<void> each_stored_message(const storage::Store& store, const metadata::Qu
 using StoredSlice = std::function<Result<void>(std::string slice)>;
 /// The same as a chain of encoded slices (node/message/contents_slice.h) of about `max_bytes`. An
 /// error of `visit` ends it at once. `find_target` is that of a ReadRequest.
+/// With it, the slices have the transfers too, and the last one may have no messages.
 Result<void> each_stored_slice(const storage::Store& store, const metadata::QueueDef& queue,
                                std::size_t max_bytes, const StoredSlice& visit,
                                const broker::QueueByUid& find_target = {});

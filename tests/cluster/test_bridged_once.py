@@ -86,6 +86,55 @@ def test_a_restored_shovel_continues_in_its_stream(bed):
     eq(append_last(bed, "n1"), numbers(5))
 
 
+def fan_out(bed, exchange):
+    """Binds a queue, a stream, and a queue that takes two messages."""
+    channel = wire(bed, "n1")
+    channel.exchange(exchange, "fanout", durable=True)
+    bed.ctl("n1", "set_policy", "limit", "^full$", '{"max-length": 2, "overflow": "reject-publish"}')
+    for name, arguments in (("work", None), ("log", STREAM), ("full", None)):
+        declare(bed, "n1", name, arguments).bind(name, exchange)
+
+
+def restore_fanned_out(bed, source, count, options=""):
+    """Replaces the queues of `fan_out` by their backup, and expects each message once in the full one."""
+    for queue in (source, "work", "log", "full"):
+        bed.ctl("n1", "delete_queue", queue)
+    bed.ctl("n1", "clear_policy", "limit")
+    backup(bed, "n1", f"restore all.bak {options}")
+    channel = wire(bed, "n1")
+    channel.consume("full", no_ack=True)
+    got = [message.body.decode() for message in channel.deliveries(count)]
+    each_once(got, numbers(count), "the queue that was full")
+
+
+@case(1, weight=6, oracle=False)
+def test_a_restored_shovel_repeats_nothing_that_its_queues_had_behind_its_place(bed):
+    declare(bed, "n1", "events", STREAM)
+    fan_out(bed, "all")
+    fill(bed, "n1", "events", 4)
+    shovel = {key: value for key, value in FROM_STREAM.items() if key != "dest-queue"}
+    bed.ctl("n1", "set_parameter", "shovel", "copy", json.dumps({**shovel, "dest-exchange": "all"}))
+    await_lengths(bed, "n1", work=4, log=4, full=2)
+    eq(bed.drain("n1", "work"), numbers(4))
+    backup(bed, "n1", "create all.bak")
+    bed.ctl("n1", "clear_parameter", "shovel", "copy")
+    restore_fanned_out(bed, "events", 4)
+    eq(append_last(bed, "n1"), [])
+    await_lengths(bed, "n1", log=5)
+
+
+@case(1, weight=6, oracle=False)
+def test_restored_dead_letters_go_only_to_the_queues_that_lacked_them(bed):
+    fan_out(bed, "dead")
+    declare(bed, "n1", "jobs", {"x-queue-type": "quorum", "x-message-ttl": 0, "x-overflow": "reject-publish",
+                                "x-dead-letter-exchange": "dead", "x-dead-letter-strategy": "at-least-once"})
+    fill(bed, "n1", "jobs", 4)
+    await_lengths(bed, "n1", work=4, log=4, full=2)
+    backup(bed, "n1", "create all.bak")
+    restore_fanned_out(bed, "jobs", 4, "--queue .")  # without the policy
+    await_lengths(bed, "n1", jobs=0, work=4, log=4)
+
+
 @case(1, second_site=1, weight=6, oracle=False)
 def test_a_shovel_continues_in_its_stream_after_a_switchover(bed):
     copy_stream(bed, 5)

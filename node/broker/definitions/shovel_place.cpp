@@ -40,11 +40,15 @@ std::optional<boost::json::object> exported_shovel_place(const metadata::Catalog
   const auto* record = find_global_parameter(catalogue, shovel_place_name(parameter));
   if (record == nullptr) return std::nullopt;
   const boost::json::value stored = parsed_json(record->value);
-  const bool rewinds = needs_rewinding(catalogue, stored);
-  if (!rewinds && member_in(stored, "offset") == nullptr) return std::nullopt;
+  const bool rewinds = needs_rewinding(catalogue, stored) || member_in(stored, "offset") == nullptr;
   boost::json::object place = rewinds ? rewound(stored) : stored.get_object();
   place.erase("pass");
-  return boost::json::object{{"name", record->name}, {"value", std::move(place)}};
+  place.erase("restored");
+  const boost::json::value& pass = value_in(stored, "pass");
+  return boost::json::object{{"name", record->name},
+                             {"value", std::move(place)},
+                             {"pass", boost::json::object{{"stream", number_in(pass, "stream")},
+                                                          {"tenure", number_in(pass, "tenure")}}}};
 }
 
 std::vector<metadata::Command> rewind_shovel_places(const metadata::Catalogue& catalogue) {

@@ -17,7 +17,8 @@ inline constexpr std::string_view kShovelPlacePrefix = "warren_state_shovel_";
 std::string shovel_place_name(const metadata::ParameterDef& shovel);
 
 /// Returns the record as an exported global parameter, with the fields that hold in any cluster.
-/// The result is empty unless `parameter` is a shovel that has a place.
+/// Its further field `pass` names the receipts of the shovel's messages in this cluster.
+/// The result is empty unless `parameter` is a shovel that has begun to read a stream.
 std::optional<boost::json::object> exported_shovel_place(const metadata::Catalogue& catalogue,
                                                          const metadata::ParameterDef& parameter);
 

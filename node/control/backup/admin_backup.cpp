@@ -38,6 +38,7 @@ json::object backup_facts(const AdminCall& call) {
   // The tool of release 0.8.0 leaves these parts out unless the node reports them.
   for (const char* part : {"mqtt_state", "inert_queues", "restore_marks", "copied_routes"})
     facts[part] = true;
+  facts["carried_transfers"] = broker::has_lasting_transfers(call.broker());
   if (const auto restorable = broker::check_primary(catalogue); !restorable)
     facts["restore_refusal"] = restorable.error().text;
   if (const auto run = broker::unfinished_restore(catalogue, call.text("restore")))

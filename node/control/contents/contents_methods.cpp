@@ -72,8 +72,9 @@ class ReadContents final : public ContentsCall {
       request.max_bytes = number_in(item.args, "max_bytes", request.max_bytes);
       request.mirror = flag_in(item.args, "mirror");
       request.live_from = std::max<std::uint64_t>(1, number_in(item.args, "live_from", 1));
-      if (call_.flag("routes"))
-        request.find_target = broker::targets_by_uid(call_.broker().catalogue(), item.def);
+      request.transfers = call_.flag("transfers") && !request.mirror;
+      if (item.def.delays ? call_.flag("routes") : request.transfers)
+        request.find_target = broker::targets_by_uid(call_.broker().catalogue());
       if (request.from == 0 || request.from > kPositionMax)
         return make_error(Errc::invalid_argument, "'from' is not a position");
       job = jobs_.try_emplace(number, host(), item.def, request).first;
@@ -152,7 +153,6 @@ class LoadContents final : public ContentsCall {
   /// Names the full queue that holds up the messages, and lets those that wait be sent again.
   void report_leaving(Item& item, const broker::LoadOutcome& loaded) const {
     broker::Queues& queues = call_.broker().queues();
-    (*item.result)["end"] = loaded.end;
     (*item.result)["leaving"] = loaded.leaving;
     if (loaded.leaving == 0) return;
     if (const metadata::QueueDef* full = call_.broker().catalogue().find_queue(
@@ -210,9 +210,13 @@ class LoadContents final : public ContentsCall {
                         Cause::load_refused_by_alarm);
     if (!stepped || *stepped != ContentsStep::done) return stepped;
     const broker::LoadOutcome& loaded = load.job->outcome();
-    item.result = json::object{{"next", loaded.next},           {"added", loaded.added},
-                               {"removed", loaded.removed},     {"messages", loaded.messages},
-                               {"published", loaded.published}, {"gap", loaded.gap}};
+    item.result = json::object{{"next", loaded.next},
+                               {"added", loaded.added},
+                               {"removed", loaded.removed},
+                               {"messages", loaded.messages},
+                               {"published", loaded.published},
+                               {"gap", loaded.gap},
+                               {"end", loaded.end}};
     if (item.args.contains("leaving_below")) report_leaving(item, loaded);
     return stepped;
   }

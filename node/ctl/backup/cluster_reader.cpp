@@ -96,7 +96,7 @@ void ClusterReader::add_queues(const ClusterCatalogue& catalogue, json::value de
   for (const auto& [name, live] : catalogue.queues) {
     const auto definition = declared.find(name);
     if (definition == declared.end() || !options_.selection.takes(name)) continue;
-    queues_.try_emplace(name, Queue{{name, live.type, *definition->second}, live.uid});
+    queues_.try_emplace(name, Queue{{name, live.type, *definition->second, live.uid}});
     names.push_back(name);
   }
   json::array shovels;
@@ -126,7 +126,7 @@ void ClusterReader::look_at_sizes() {
   std::map<std::uint64_t, const json::value*> rows;
   for (const json::value& row : array_in(*listed, "queues")) rows[number_in(row, "uid")] = &row;
   for (auto& [name, queue] : queues_) {
-    const auto found = rows.find(queue.uid);
+    const auto found = rows.find(queue.saved.uid);
     if (found == rows.end()) continue;
     const json::value& row = *found->second;
     const std::uint64_t messages = number_in(row, "messages");
@@ -168,14 +168,16 @@ Result<json::value> ClusterReader::ask_for(const std::vector<Visit>& visits) {
   for (bool catch_up = false;; catch_up = true) {
     json::array items;
     for (const Visit& visit : visits)
-      items.push_back(json::object{{"uid", visit.queue->uid},
+      items.push_back(json::object{{"uid", visit.queue->saved.uid},
                                    {"from", next_of(*visit.queue)},
                                    {"until", catch_up ? 0 : visit.until},
                                    {"max_bytes", kReadBytes}});
-    auto answer =
-        link_.call("read_contents",
-                   {{"queues", std::move(items)}, {"max_bytes", kReadBytes}, {"routes", true}},
-                   visits.front().queue->follower);
+    auto answer = link_.call("read_contents",
+                             {{"queues", std::move(items)},
+                              {"max_bytes", kReadBytes},
+                              {"routes", true},
+                              {"transfers", true}},
+                             visits.front().queue->follower);
     if (!answer || catch_up) return answer;
     const json::array& results = array_in(*answer, "queues");
     bool behind = false;
@@ -227,12 +229,15 @@ Result<> ClusterReader::take(Visit& visit, const json::value& item, std::string_
     writer_.mark_incomplete(queue.number.value_or(0),
                             "its newest messages wait for the old broker of a migration");
   if (!bytes.empty()) {
-    const auto slice = broker::decode_slice(bytes);
+    auto slice = broker::decode_slice(bytes);
     if (!slice) return about_queue(queue.saved.id, slice.error());
     if (auto added = writer_.add_messages(queue.number.value_or(0), *slice); !added) return added;
-    visit.has_routes |= !slice->routes.empty();
+    visit.has_routes |= queue.saved.id.delayed && !slice->routes.empty();
     if (visit.until == 0 && slice->stretches.empty() && more) return {};  // it has not had its turn
-    if (visit.until == 0) visit.until = number_in(item, "end");
+    if (visit.until == 0 || !slice->transfers.receipts.empty()) {
+      visit.until = std::max(visit.until, number_in(item, "end"));
+      visit.received.receipts = std::move(slice->transfers.receipts);
+    }
     for (const auto& run : slice->stretches) {
       const std::uint64_t first = std::max(run.first, queue.visited_end);
       const std::uint64_t end = std::min(run.first + run.count, visit.until);
@@ -248,7 +253,7 @@ Result<> ClusterReader::take(Visit& visit, const json::value& item, std::string_
   queue.visited_end = std::max(queue.visited_end, visit.until);
   queue.large = false;
   queue.follower.clear();
-  return {};
+  return writer_.add_transfers(queue.number.value_or(0), visit.received);
 }
 
 Result<> ClusterReader::give_up(Visit& visit, const Error& error) {

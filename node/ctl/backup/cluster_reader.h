@@ -30,7 +30,6 @@ class ClusterReader {
  private:
   struct Queue {
     backup::SavedQueue saved;
-    std::uint64_t uid{0};
     std::optional<std::uint32_t> number{};  ///< set when its section is written
     std::string follower{};                 ///< set for a large queue until its first visit ends
     bool large{false};
@@ -45,6 +44,7 @@ class ClusterReader {
     /// The queues that a route leaves out have the message, so they must be read after this visit.
     bool has_routes{false};
     bool done{false};
+    broker::SliceTransfers received{};  ///< the receipts of the messages below `until`
   };
 
   Result<json::value> definitions();

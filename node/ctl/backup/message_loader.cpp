@@ -97,6 +97,7 @@ Result<> MessageLoader::send(const json::object& args, const std::vector<Item>& 
     target.next = number_in(results[i], "next");
     target.held = number_in(results[i], "messages");
     target.published = number_in(results[i], "published");
+    target.end = number_in(results[i], "end");
   }
   return {};
 }

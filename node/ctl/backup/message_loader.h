@@ -20,6 +20,7 @@ struct LoadTarget {
   std::uint64_t next{1};       ///< the backup's messages below this position are loaded
   std::uint64_t held{0};       ///< the messages that the queue held when it was asked
   std::uint64_t published{0};  ///< its count of publishes at that time
+  std::uint64_t end{1};        ///< its own next position at that time
   /// Set if the queue held no live messages. A limit may then drop restored ones.
   std::optional<std::uint64_t> unused_at{};
   std::string restore{};  ///< the key of the restore, if the cluster can mark its messages
@@ -29,7 +30,7 @@ class MessageLoader {
  public:
   explicit MessageLoader(ClusterLink& link) : link_(link) {}
 
-  /// Sets `next`, `held` and `published` of the targets that exist.
+  /// Sets `next`, `held`, `published` and `end` of the targets that exist.
   Result<> ask(const std::vector<LoadTarget*>& targets);
   /// Takes an encoded slice. It may be sent only by a later call. `target` must outlive flush().
   Result<> add(LoadTarget& target, const std::string& slice);

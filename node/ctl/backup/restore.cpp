@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <deque>
 #include <map>
 #include <ostream>
 #include <set>
@@ -17,6 +18,7 @@
 #include "node/backup/files.h"
 #include "node/backup/json_fields.h"
 #include "node/backup/restore_plan.h"
+#include "node/backup/restored_transfers.h"
 #include "node/ctl/backup/backup_command.h"
 #include "node/ctl/backup/departure_wait.h"
 #include "node/ctl/backup/message_loader.h"
@@ -33,10 +35,10 @@ constexpr std::size_t kMostRefusalsShown = 10;
 constexpr std::uint64_t kResumeWithinMs = std::uint64_t{24} * 3600 * 1000;
 
 /// The name of a run begins with the Unix time of its first attempt.
-bool is_recent_run(std::string_view run, std::uint64_t now_ms) {
+std::uint64_t beginning_of_run(std::string_view run) {
   std::uint64_t began_ms = 0;
   (void)std::from_chars(run.data(), run.data() + run.size(), began_ms);
-  return now_ms < began_ms + kResumeWithinMs;
+  return began_ms;
 }
 
 /// A node of release 0.8.0 reports these facts as false while its feature flags are disabled.
@@ -87,7 +89,9 @@ class Restore {
   void judge(Queue& queue, const ClusterCatalogue& catalogue) const;
   Result<> refusals() const;
   Result<json::value> import(const json::value& definitions, bool dry_run);
+  json::object place_of(const json::value& saved) const;
   Result<> start_shovels();
+  Result<> load_receipts(const ClusterCatalogue& catalogue);
   Result<> restore_all(backup::InputFile& file, backup::FrameReader& frames);
   Result<> load_messages(backup::InputFile& file, backup::FrameReader& frames);
   static backup::Volume missing_volume(const Queue& queue);
@@ -104,6 +108,7 @@ class Restore {
   json::value changes_;                                  ///< the dry run of the import
   std::map<backup::QueueName, std::string> endangered_;  ///< queues that would lose live messages
   std::vector<Queue> queues_;                            ///< in the order of loading
+  std::optional<backup::RestoredTransfers> transfers_;   ///< unless the cluster lacks the flag
   std::string key_;  ///< names this file and these targets in the cluster
   std::string run_;  ///< names this attempt and those that it continues
   bool resumed_{false};
@@ -146,7 +151,7 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   run_ = backup::text_field(catalogue->facts, "run");
   resumed_ = !run_.empty() && !invocation_.flag("start_over");
   now_ms_ = number_in(catalogue->facts, "now_ms");
-  continues_ = resumed_ && is_recent_run(run_, now_ms_);
+  continues_ = resumed_ && now_ms_ < beginning_of_run(run_) + kResumeWithinMs;
   if (!resumed_) run_ = fmt::format("{}-{}", now_ms_, backup::new_backup_id());
   if (auto found = find_targets(*catalogue); !found) return found;
   if (auto foreseen = foresee(*live, *catalogue, file, frames); !foreseen) return foreseen;
@@ -356,11 +361,25 @@ Result<> Restore::carry_out(backup::InputFile& file, backup::FrameReader& frames
                     done.error().cause);
 }
 
+/// The shovel continues its pass, and so meets the restored receipts, only if the offsets of its
+/// stream are those of the backup.
+json::object Restore::place_of(const json::value& saved) const {
+  json::object place{{"name", value_in(saved, "name")}, {"value", value_in(saved, "value")}};
+  const auto* pass = transfers_ ? transfers_->pass_of(saved) : nullptr;
+  if (pass == nullptr || !place["value"].is_object()) return place;
+  const Queue& stream = *std::ranges::find(queues_, pass->queue, &Queue::number);
+  if (stream.target.unused_at && stream.target.end == stream.saved->next())
+    place["value"].get_object()["restored"] =
+        json::object{{"stream", pass->stream}, {"tenure", pass->tenure}};
+  return place;
+}
+
 /// Their places in streams come first, because a shovel starts at once.
 Result<> Restore::start_shovels() {
   json::array places;
   for (const json::value& shovel : plan_.shovels)
-    if (const json::value* place = member_in(shovel, "stream_place")) places.push_back(*place);
+    if (const json::value* place = member_in(shovel, "stream_place"))
+      places.push_back(place_of(*place));
   for (const auto& [section, items] :
        {std::pair("global_parameters", &places), std::pair("parameters", &plan_.shovels)}) {
     if (items->empty()) continue;
@@ -380,6 +399,7 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
   const auto catalogue = read_catalogue(link_);
   if (!catalogue) return catalogue.error();
   if (auto found = find_targets(*catalogue); !found) return found;
+  if (auto loaded = load_receipts(*catalogue); !loaded) return loaded;
   if (auto loaded = load_messages(file, frames); !loaded) return loaded;
   if (auto loaded = load_mqtt_state(link_, plan_.mqtt_state); !loaded) return loaded;
   if (auto started = start_shovels(); !started) return started;
@@ -394,6 +414,28 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
   return {};
 }
 
+/// A queue without messages gets its receipts too, because their messages have been consumed.
+Result<> Restore::load_receipts(const ClusterCatalogue& catalogue) {
+  if (!flag_in(catalogue.facts, "carried_transfers")) return {};
+  std::map<std::uint32_t, std::uint64_t> uids;
+  for (const Queue& queue : queues_)
+    if (const auto live = catalogue.queues.find(queue.target.name); live != catalogue.queues.end())
+      uids.emplace(queue.number, live->second.uid);
+  const backup::RestoredTransfers& transfers =
+      transfers_.emplace(summary_, uids, beginning_of_run(run_));
+  std::deque<LoadTarget> targets;
+  for (const auto& [number, uid] : uids) {
+    const backup::QueueName& name = plan_.targets.at(number);
+    broker::ContentsSlice slice;
+    slice.stream = catalogue.queues.at(name).type == "stream";
+    slice.transfers = transfers.receipts(number);
+    if (slice.transfers.empty()) continue;
+    targets.push_back({name, uid});
+    if (auto added = loader_.add(targets.back(), broker::encode_slice(slice)); !added) return added;
+  }
+  return loader_.flush();
+}
+
 Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& frames) {
   std::uint64_t total = 0, bytes = 0;
   std::vector<SlicePrefetch::Wanted> wanted;
@@ -404,9 +446,12 @@ Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& fr
                          make_error(Errc::conflict, "it was deleted, or is not durable"));
     total += queue.saved->messages;
     loaded_before_ += queue.saved->messages - missing_volume(queue).messages;
+    std::uint64_t next = 1;
     for (const backup::QueuePart& part : queue.saved->parts) {
+      const std::uint64_t from = std::exchange(next, part.next);
       if (part.next <= queue.target.next) continue;
       wanted.push_back({part.place, queue.target.next, part.routes});
+      if (transfers_) wanted.back().transfers = transfers_->decisions(queue.number, from, next);
       parts.emplace_back(&queue.target, part.messages);
     }
   }

@@ -50,6 +50,7 @@ Result<std::vector<SlicePrefetch::Slice>> SlicePrefetch::read_some() {
       if (!routes) return backup::damaged_at(wanted.routes->offset, "the routes are not valid");
       decoded->slice.routes = std::move(*routes);
     }
+    decoded->slice.transfers = wanted.transfers;
     Slice slice{broker::encode_slice(decoded->slice), 0, decoded->body_bytes};
     for (const auto& run : decoded->slice.stretches) {
       const std::uint64_t end = run.first + run.count;

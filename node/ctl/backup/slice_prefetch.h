@@ -11,6 +11,7 @@
 
 #include "node/backup/files.h"
 #include "node/backup/frames.h"
+#include "node/message/slice_transfers.h"
 
 namespace warren::ctl {
 
@@ -20,6 +21,7 @@ class SlicePrefetch {
     backup::SectionPlace place;
     std::uint64_t loaded_below{0};  ///< the queue already has the messages below this position
     std::optional<backup::SectionPlace> routes{};
+    broker::SliceTransfers transfers{};
   };
   struct Slice {
     std::string bytes;  ///< as load_contents takes them

@@ -14,6 +14,8 @@
 
 namespace warren::broker {
 
+class ReceivedTransfers;
+
 /// The state of work that is done in short steps. `waits`: try again in a moment.
 enum class ContentsStep : std::uint8_t { more, waits, done };
 
@@ -54,6 +56,8 @@ class ContentsSource {
   virtual Result<StoredRun> run_of(Position p, LogIndex previous) = 0;
   /// The live messages that have come back from consumers.
   virtual const Returned& returned() = 0;
+  /// May be null. No receipt is of a message at or above the end of summary().
+  virtual const ReceivedTransfers* received() = 0;
   /// ContentsSlice::tracking for a copy that has the messages below `end`.
   virtual std::string tracking(Position /*end*/) { return {}; }
 };

@@ -14,14 +14,12 @@ SliceRoutes::Target portable_target(std::uint64_t hash, const metadata::QueueDef
 
 }  // namespace
 
-QueueByUid targets_by_uid(const metadata::Catalogue& catalogue, const metadata::QueueDef& store) {
-  if (!store.delays) return {};
+QueueByUid targets_by_uid(const metadata::Catalogue& catalogue) {
   return [&catalogue](metadata::QueueUid uid) { return catalogue.find_queue(uid); };
 }
 
 QueueByTarget targets_by_name(const metadata::Catalogue& catalogue,
                               const metadata::QueueDef& store) {
-  if (!store.delays) return {};
   return [&catalogue, vhost = store.vhost](const SliceRoutes::Target& target) {
     return target.kind == SliceRoutes::Target::Kind::exchange
                ? catalogue.find_delay(vhost, target.name)

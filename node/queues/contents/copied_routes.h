@@ -1,5 +1,5 @@
 #pragma once
-// Translates the stored routes of an exchange, which name queues by this cluster's uids, to the
+// Translates the stored routes of a queue, which name queues by this cluster's uids, to the
 // routes of a slice and back.
 
 #include <cstdint>
@@ -23,9 +23,8 @@ namespace warren::broker {
 using QueueByUid = std::function<const metadata::QueueDef*(metadata::QueueUid)>;
 using QueueByTarget = std::function<const metadata::QueueDef*(const SliceRoutes::Target&)>;
 
-/// Both return an empty function unless `store` belongs to an exchange. The catalogue must outlive
-/// the calls of the function.
-QueueByUid targets_by_uid(const metadata::Catalogue& catalogue, const metadata::QueueDef& store);
+/// The catalogue must outlive the calls of the functions that these two return.
+QueueByUid targets_by_uid(const metadata::Catalogue& catalogue);
 QueueByTarget targets_by_name(const metadata::Catalogue& catalogue,
                               const metadata::QueueDef& store);
 

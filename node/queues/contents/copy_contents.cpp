@@ -18,6 +18,7 @@ class LedgerContents final : public ContentsSource {
     if (ledger_) return;
     // An idle copy without messages keeps no ledger, and should not get one for being read.
     resting_.next = machine.next_position();
+    resting_.received = machine.ledger()->recorded().received;
     machine.on_rest();
   }
 
@@ -42,6 +43,7 @@ class LedgerContents final : public ContentsSource {
     return last;
   }
   const Returned& returned() override { return recorded().failures; }
+  const ReceivedTransfers* received() override { return &recorded().received; }
 
   Result<StoredRun> run_of(Position p, LogIndex) override {
     if (!ledger_ || !recorded().live.contains(p))
@@ -82,6 +84,7 @@ class StreamContents final : public ContentsSource {
     return last >= index_->first() ? last : 0;
   }
   const Returned& returned() override { return none_; }
+  const ReceivedTransfers* received() override { return &index_->repeats().received; }
   /// Neither number may be ahead of the copy, or its clients would skip or drop later messages.
   std::string tracking(Position end) override {
     StreamFacts facts;

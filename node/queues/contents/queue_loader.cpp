@@ -6,6 +6,7 @@
 #include "base/bound.h"
 #include "node/queues/queue/delays/stored_route.h"
 #include "node/queues/queue/keys/stored_keys.h"
+#include "node/queues/queue/once/outbox.h"
 
 namespace warren::broker {
 
@@ -22,6 +23,16 @@ void put_ahead(QueueState& state, Position p) {
   if (!ready || state.settings->delays) return;
   state.ready.take(*ready);
   state.ready.put_back(ready->level, p);
+}
+
+std::optional<DeathReason> death_in_slice(const ContentsSlice::Returned& returned,
+                                          const SliceTransfers::Decision* decision) {
+  using State = ContentsSlice::Returned::State;
+  using Cause = SliceTransfers::Decision::Cause;
+  if (returned.state == State::rejected) return DeathReason::rejected;
+  if (returned.state == State::beyond_limit) return DeathReason::delivery_limit;
+  if (decision == nullptr || decision->cause == Cause::other) return std::nullopt;
+  return decision->cause == Cause::expired ? DeathReason::expired : DeathReason::maxlen;
 }
 
 }  // namespace
@@ -158,17 +169,23 @@ void QueueLoader::follow_failures() {
 
 /// A message waits for a retry, or stays a dead letter, only in a queue that has those features.
 codec::Returns QueueLoader::returns_here(const ContentsSlice::Returned& returned,
-                                         const MessageView& m) const {
-  using State = ContentsSlice::Returned::State;
+                                         const MessageView& m, Position here) const {
   const QueueSettings& settings = *state_.settings;
-  if (request_.mirror || settings.delays) {
-    codec::Returns mark{returned.failures};
-    set_route(mark, returned.position);
+  const bool may_send =
+      !request_.mirror && !settings.inert && state_.leads && state_.host.has_lasting_transfers();
+  const auto* const decision = may_send ? slice().transfers.find(returned.position) : nullptr;
+  const auto death = death_in_slice(returned, decision);
+  const bool is_held = request_.mirror || settings.delays;
+  if (is_held || (death && settings.dead_letter_exchange && state_.ledger.is_copy())) {
+    const auto body_bytes = static_cast<std::uint32_t>(m.body_size());
+    codec::Returns mark = is_held ? codec::Returns{returned.failures}
+                                  : codec::Returns::of_death(returned.failures, *death, body_bytes);
+    if (is_held || decision != nullptr) set_route(mark, returned.position);
+    if (decision != nullptr)
+      mark.set_transfer(
+          here, {decision->tenure, decision->number + (returned.position - decision->position)});
     return mark;
   }
-  if (returned.state != State::ready && settings.dead_letter_exchange && state_.ledger.is_copy())
-    return codec::Returns::of_dead(returned.failures, returned.state == State::beyond_limit,
-                                   static_cast<std::uint32_t>(m.body_size()));
   const bool may_wait = settings.retry || (state_.ranked && !settings.inert);
   const bool waits = may_wait && returned.retry_at_ms > state_.host.wall_ms();
   return {returned.failures, waits ? returned.retry_at_ms : 0};
@@ -194,7 +211,7 @@ QueueLoader::Batch QueueLoader::gather(SliceWalk& walk, Position first) {
       break;
     while (returned != all_returned.end() && returned->position < walk.position()) ++returned;
     if (returned != all_returned.end() && returned->position == walk.position()) {
-      loaded.counts.push_back({here, returns_here(*returned, m)});
+      loaded.counts.push_back({here, returns_here(*returned, m, here)});
       route_bytes += route_in(loaded.counts.back().returns).size();
     }
     loaded.records.push_back({loaded.batch->count++, static_cast<std::uint32_t>(bytes)});
@@ -234,9 +251,7 @@ void QueueLoader::set_aside(Position p, const codec::Returns& returns, const Mes
   const Held held = state_.held_of(m, p, ready.level, true);
   if (!returns.dead()) return state_.unready.retry(held, returns.until, MessageState::ready);
   state_.ready_bytes -= m.body_size();
-  state_.unready.dead_letters().keep(
-      held, returns.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected,
-      MessageState::ready);
+  state_.unready.dead_letters().keep(held, returns.death_reason(), MessageState::ready);
 }
 
 Result<void> QueueLoader::check_room(std::uint64_t count, std::uint64_t bytes) {
@@ -273,6 +288,7 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   state_.persistent.add(kept.count, kept.bytes);
   for (const auto& [p, returns, count] : loaded.counts) {
     ledger.failures_.set({p, p + count}, returns);  // the record holds them already
+    if (returns.tenure != 0) state_.outbox().inherit({p, returns, count});
     if (returns.until != 0)
       set_aside(p, returns, MessageView(block.data() + loaded.records[p - first].offset));
     else
@@ -289,6 +305,12 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   std::size_t bytes = block.size();
   for (const codec::ReturnedRun& run : loaded.counts) bytes += route_in(run.returns).size();
   return bytes;
+}
+
+void QueueLoader::add_receipt(const codec::TransferReceipt& receipt) {
+  if (!state_.host.has_lasting_transfers()) return;
+  state_.ledger.append_record(codec::encode_receipt(receipt), {}, nullptr);
+  state_.ledger.repeats().received().add(receipt);
 }
 
 std::uint64_t QueueLoader::count_leaving(Position end) {

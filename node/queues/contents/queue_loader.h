@@ -33,6 +33,7 @@ class QueueLoader final : public SliceLoader {
   Result<void> check_mirror() override;
   Result<ContentsStep> follow_removals(ContentsSource& own) override;
   Result<std::size_t> add_record(SliceWalk& walk) override;
+  void add_receipt(const codec::TransferReceipt& receipt) override;
   QueueLog* log() override { return state_.ledger.log(); }
   std::uint64_t confirm(PublishBatch& batch, std::span<const RecordRef> records) override;
 
@@ -42,7 +43,8 @@ class QueueLoader final : public SliceLoader {
   Result<void> remove_some(ContentsSource& own);
   void follow_failures();
   Batch gather(SliceWalk& walk, Position first);
-  codec::Returns returns_here(const ContentsSlice::Returned& returned, const MessageView& m) const;
+  codec::Returns returns_here(const ContentsSlice::Returned& returned, const MessageView& m,
+                              Position here) const;
   std::vector<std::uint8_t> make_ready(const Batch& loaded, Position first);
   void set_aside(Position p, const codec::Returns& returns, const MessageView& m);
   Result<void> check_room(std::uint64_t count, std::uint64_t bytes);

@@ -214,4 +214,10 @@ Result<StoredRun> ServedContents::run_of(Position p, LogIndex) {
 
 const ContentsSource::Returned& ServedContents::returned() { return queue_.ledger_.returned(); }
 
+/// The message of an uncommitted receipt could be lost before it is read.
+const ReceivedTransfers* ServedContents::received() {
+  Ledger& ledger = queue_.ledger_;
+  return ledger.is_copy() ? &ledger.recorded().received : ledger.repeats().received_if_any();
+}
+
 }  // namespace warren::broker

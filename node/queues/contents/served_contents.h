@@ -72,6 +72,7 @@ class ServedContents final : public ContentsSource {
   Position last_live_below(Position end) override;
   Result<StoredRun> run_of(Position p, LogIndex previous) override;
   const Returned& returned() override;
+  const ReceivedTransfers* received() override;
 
  private:
   const std::vector<Range>& live_in(std::uint64_t run_id);

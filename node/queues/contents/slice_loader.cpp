@@ -26,6 +26,14 @@ PublishBatchRef make_load_receipt() {
   return batch;
 }
 
+/// Without an oldest tenure, it makes the queue forget nothing.
+codec::TransferReceipt receipt_for_log(const SliceTransfers::Receipt& carried) {
+  codec::TransferReceipt receipt{
+      .source = carried.source, .tenure = carried.tenure, .keeps_all_ranges = true};
+  for (const auto& [first, end] : carried.numbers) receipt.numbers.push_back({first, end});
+  return receipt;
+}
+
 }  // namespace
 
 SliceWalk::SliceWalk(const ContentsSlice& slice) : slice_(slice) {
@@ -97,6 +105,9 @@ Result<ContentsStep> SliceLoader::check(ContentsSource* own) {
   if (!request_.slice || outcome_.gap) return await_log();
   if (request_.mirror)
     if (auto same = check_history(*own); !same || *same == ContentsStep::waits) return same;
+  if (!request_.mirror && log() != nullptr)
+    for (const SliceTransfers::Receipt& carried : slice().transfers.receipts)
+      add_receipt(receipt_for_log(carried));
   walk_.emplace(slice());
   phase_ = request_.mirror ? Phase::remove : Phase::add;
   return ContentsStep::more;

@@ -42,7 +42,7 @@ struct LoadOutcome {
   std::uint64_t added{0}, removed{0};
   std::uint64_t messages{0};   ///< in the queue
   std::uint64_t published{0};  ///< by clients, since this leader took the queue over
-  Position end{1};             ///< of a queue
+  Position end{1};             ///< of the queue or the stream
   /// An estimate of the messages below LoadRequest::leaving_below that are due to go to other
   /// queues, and have not arrived. It is 0 only if there are none.
   std::uint64_t leaving{0};
@@ -106,6 +106,8 @@ class SliceLoader {
   virtual Result<ContentsStep> follow_removals(ContentsSource& own) = 0;
   /// Appends one log record with messages from `walk`, and advances it. Returns their bytes.
   virtual Result<std::size_t> add_record(SliceWalk& walk) = 0;
+  /// Appends a receipt to the log, unless the cluster lacks the feature flag for that.
+  virtual void add_receipt(const codec::TransferReceipt& receipt) = 0;
   /// Null for a transient queue.
   virtual QueueLog* log() = 0;
   /// Answers the batch when the whole log is durable. Returns the number of messages in the queue.

@@ -6,6 +6,8 @@
 #include "base/bound.h"
 #include "cluster/replica/reads/entry_loader.h"
 #include "node/queues/queue/delays/stored_route.h"
+#include "node/queues/queue/once/link_source.h"
+#include "node/queues/queue/once/received_transfers.h"
 #include "node/queues/queue/returns/blame.h"
 #include "node/queues/queue/returns/refusal_mark.h"
 
@@ -31,6 +33,28 @@ ContentsSlice::Returned returned_for_slice(Position p, const codec::Returns& ret
     case DeathReason::delivery_limit: return {p, count, 0, State::beyond_limit};
     default: return {p, count, 0, State::ready};
   }
+}
+
+SliceTransfers::Decision decision_for_slice(Position p, const codec::Returns& returns) {
+  using Cause = SliceTransfers::Decision::Cause;
+  const TransferId id = returns.transfer_at(p);
+  SliceTransfers::Decision decision{p, 1, id.tenure, id.number};
+  if (!returns.dead() || marks_refusal(returns)) return decision;
+  if (returns.death_reason() == DeathReason::expired) decision.cause = Cause::expired;
+  if (returns.death_reason() == DeathReason::maxlen) decision.cause = Cause::dropped;
+  return decision;
+}
+
+/// The channel of a link is no source in another cluster.
+std::vector<SliceTransfers::Receipt> receipts_for_slice(const ReceivedTransfers& received) {
+  std::vector<SliceTransfers::Receipt> receipts;
+  for (const auto& [key, numbers] : received.numbers()) {
+    if (is_link_source(key.first) || numbers.empty()) continue;
+    SliceTransfers::Receipt receipt{key.first, key.second};
+    numbers.each([&](const Range& range) { receipt.numbers.push_back({range.first, range.end}); });
+    receipts.push_back(std::move(receipt));
+  }
+  return receipts;
 }
 
 Result<ContentsStep> waits_or_fails(const Error& error) {
@@ -59,6 +83,9 @@ Result<void> SliceReader::begin(ContentsSource& source) {
   outcome_.messages = summary.messages;
   limit_ = request_.until != 0 ? request_.until : summary.end;
   if (request_.mirror && !summary.stream) describe_window(source);
+  if (const ReceivedTransfers* received = source.received();
+      received != nullptr && request_.transfers && request_.until == 0)
+    slice_.transfers.receipts = receipts_for_slice(*received);
   begun_ = true;
   return {};
 }
@@ -105,6 +132,8 @@ void SliceReader::add_returned(ContentsSource& source, Range range) {
     for (Position p = run.first; p < run.end() && !run.returns.is_parcel(); ++p) {
       slice_.returned.push_back(returned_for_slice(p, run.returns));
       if (request_.find_target) routes_.add(p, route_in(run.returns), request_.find_target);
+      if (request_.transfers && run.returns.tenure != 0 && !run.returns.is_committed())
+        slice_.transfers.add(decision_for_slice(p, run.returns));
     }
 }
 

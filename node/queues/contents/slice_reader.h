@@ -22,6 +22,8 @@ struct ReadRequest {
   bool mirror{false};        ///< also describe the messages below `from`
   Position live_from{1};     ///< where that description begins
   QueueByUid find_target{};  ///< if set, the slice has the stored routes of its messages
+  /// The slice has the decisions of its messages, and without `until` the queue's receipts.
+  bool transfers{false};
 };
 
 struct ReadOutcome {

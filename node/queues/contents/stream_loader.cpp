@@ -109,12 +109,19 @@ Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   return bytes;
 }
 
+void StreamLoader::add_receipt(const codec::TransferReceipt& receipt) {
+  if (!stream_.host_.has_lasting_transfers()) return;
+  stream_.last_ = stream_.log_.append(encode_stream_receipt(receipt), {}, nullptr);
+  stream_.taken_.received.add(receipt);
+}
+
 std::uint64_t StreamLoader::confirm(PublishBatch& batch, std::span<const RecordRef> records) {
   const bool follows = request_.mirror && request_.slice && !outcome_.gap;
   if (follows) follow_retention();
   if (request_.slice && !outcome_.gap) load_tracking();
   stream_.answer_at(stream_.last_, batch, records);
   outcome_.published = stream_.counters_.publish;
+  outcome_.end = stream_.next_;
   // The index does not have the chunks and the cut of this load yet.
   const Position first = std::max(stream_.index_->first(), follows ? slice().source_first : 1);
   return stream_.next_ - std::min(first, stream_.next_);

@@ -21,6 +21,7 @@ class StreamLoader final : public SliceLoader {
   Result<void> check_mirror() override;
   Result<ContentsStep> follow_removals(ContentsSource& own) override;
   Result<std::size_t> add_record(SliceWalk& walk) override;
+  void add_receipt(const codec::TransferReceipt& receipt) override;
   QueueLog* log() override { return &stream_.log_; }
   std::uint64_t confirm(PublishBatch& batch, std::span<const RecordRef> records) override;
 

@@ -185,6 +185,12 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
       return {};
     }
     case codec::Kind::forget: return r.fingerprints.replay_forget(record);
+    case codec::Kind::receipt: {
+      auto receipt = codec::decode_receipt(record);
+      if (!receipt) return receipt.error();
+      r.received.add(*receipt);
+      return {};
+    }
     case codec::Kind::remove:
     case codec::Kind::settings:
       return {};

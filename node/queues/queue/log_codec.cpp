@@ -390,6 +390,12 @@ std::string encode_forget(std::uint64_t fingerprints) {
   return out;
 }
 
+std::string encode_receipt(const TransferReceipt& receipt, Kind kind) {
+  std::string out = head(kind);
+  put_receipt(out, receipt);
+  return out;
+}
+
 std::string encode_marks(const DeliveryMarks& marks) {
   std::string out = head(Kind::marks);
   put(out, marks.all);
@@ -403,7 +409,7 @@ Result<Kind> kind_of(std::string_view record) {
     return make_error(Errc::unsupported, "queue log: record of an unknown version");
   const auto kind = static_cast<std::uint8_t>(record[1]);
   if (const auto plain = static_cast<Kind>(kind & ~(kRanked | kKeyed | kAnnexed)); has_messages(plain)) return plain;
-  if (const auto plain = static_cast<Kind>(kind); plain == Kind::marks || plain == Kind::forget) return plain;
+  if (const auto plain = static_cast<Kind>(kind); plain >= Kind::marks && plain <= Kind::receipt) return plain;
   if (kind < 1 || kind > static_cast<std::uint8_t>(Kind::sequenced))
     return make_error(Errc::unsupported, "queue log: record of an unknown kind");
   return static_cast<Kind>(kind);
@@ -472,6 +478,14 @@ Result<std::uint64_t> decode_forget(std::string_view record) {
   ByteReader in = body_of(record);
   const std::uint64_t out = take(in);
   if (!in.ok() || !in.at_end()) return damaged("record of forgotten fingerprints");
+  return out;
+}
+
+Result<TransferReceipt> decode_receipt(std::string_view record) {
+  ByteReader in = body_of(record);
+  TransferReceipt out = take_receipt(in);
+  out.keeps_all_ranges = true;
+  if (!in.ok() || !in.at_end()) return damaged("receipt record");
   return out;
 }
 

@@ -39,6 +39,7 @@ enum class Kind : std::uint8_t {
   marks = 12,   ///< replaces the DeliveryMarks
   backlog = 13,  ///< messages that the leader has held without a record
   forget = 14,   ///< the oldest fingerprints leave
+  receipt = 15,  ///< a receipt without messages, from a restore
 };
 
 /// Why messages left; kept for people who read logs, no behaviour depends on it.
@@ -202,6 +203,8 @@ std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<
 std::string encode_returned(const ReturnedMessages& counts);
 std::string encode_watermark(Position watermark);
 std::string encode_forget(std::uint64_t fingerprints);
+/// Needs the feature flag lasting_transfers. A stream's record has another `kind`.
+std::string encode_receipt(const TransferReceipt& receipt, Kind kind = Kind::receipt);
 std::string encode_marks(const DeliveryMarks& marks);
 
 inline bool has_messages(Kind kind) {
@@ -215,6 +218,7 @@ Result<Remove> decode_remove(std::string_view record);
 Result<Returned> decode_returned(std::string_view record);
 Result<Position> decode_watermark(std::string_view record);
 Result<std::uint64_t> decode_forget(std::string_view record);
+Result<TransferReceipt> decode_receipt(std::string_view record);
 Result<DeliveryMarks> decode_marks(std::string_view record);
 
 // ---- checkpoint rows --------------------------------------------------------------------------

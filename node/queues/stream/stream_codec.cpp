@@ -20,7 +20,7 @@ enum ChunkFlags : std::uint8_t {
   kChunkHasReceipt = 16,
   kKnownChunkFlags = 31
 };
-constexpr char kFollowKind = 67, kReleaseKind = 69;
+constexpr char kFollowKind = 67, kReleaseKind = 69, kStreamReceiptKind = 70;
 /// The format of the messages after the header.
 constexpr std::uint8_t kRecords = 0;
 
@@ -44,6 +44,7 @@ StreamRecord stream_record(std::string_view record) {
   if (record[1] == static_cast<char>(Tracked::fence)) return StreamRecord::fence;
   if (record[1] == kFollowKind) return StreamRecord::follow;
   if (record[1] == kReleaseKind) return StreamRecord::release;
+  if (record[1] == kStreamReceiptKind) return StreamRecord::receipt;
   return record[1] == static_cast<char>(codec::Kind::cut) ? StreamRecord::cut : StreamRecord::none;
 }
 
@@ -123,6 +124,10 @@ Result<LogIndex> decode_release(std::string_view record) {
   const LogIndex through = take_varint(in);
   if (!in.ok() || !in.at_end()) return damaged_stream_record("release");
   return through;
+}
+
+std::string encode_stream_receipt(const codec::TransferReceipt& receipt) {
+  return codec::encode_receipt(receipt, static_cast<codec::Kind>(kStreamReceiptKind));
 }
 
 std::string encode_follow_record(std::string_view step) {

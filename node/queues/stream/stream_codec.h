@@ -49,6 +49,9 @@ std::string encode_release(LogIndex through);
 /// Errors: corruption.
 Result<LogIndex> decode_release(std::string_view record);
 
+/// Encodes a receipt that a restore has brought. codec::decode_receipt() reads it.
+std::string encode_stream_receipt(const codec::TransferReceipt& receipt);
+
 /// The values are the kinds of the log records. They must differ from every codec::Kind.
 enum class Tracked : std::uint8_t { offset = 64, sequence = 65, fence = 66 };
 /// Encodes a stored offset of the stream protocol, a publishing id that a load has brought, or the
@@ -69,7 +72,8 @@ enum class StreamRecord : std::uint8_t {
   sequence,
   fence,
   follow,
-  release
+  release,
+  receipt
 };
 /// Classifies a log record. `none` means that it is not a stream record.
 StreamRecord stream_record(std::string_view record);

@@ -44,6 +44,11 @@ void StreamMachine::apply_record(const replica::Command& command) {
     if (!through) return unreadable_(through.error());
     return index_->release(std::min(*through, command.index - 1));
   }
+  if (kind == StreamRecord::receipt) {
+    auto receipt = codec::decode_receipt(record);
+    if (!receipt) return unreadable_(receipt.error());
+    return index_->add(command.index, {.receipt = std::move(*receipt)}, 0);
+  }
   if (kind == StreamRecord::follow) return follow(step_of_follow_record(record), command.index);
   if (kind != StreamRecord::none && kind != StreamRecord::chunk) {
     const auto stored = decode_tracking(record);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/backup/restored_transfers.h"
 #include "tests/simulation/whole_nodes/process.h"
 
 namespace warren::simulation::combined {
@@ -35,7 +36,20 @@ void BackupTaker::save() {
 void BackupTaker::restore() {
   next_at_ = 0;
   scene_.history.backups.at(saved_).is_restored = true;
-  slices_to_load_.insert(slices_to_load_.end(), slices_.begin(), slices_.end());
+  load_saved_slices();
+}
+
+/// The decisions get their numbers as in the tool. The receipts keep those of their live sources.
+void BackupTaker::load_saved_slices() {
+  backup::BackupSummary file;
+  file.queues.push_back(summary_);
+  constexpr std::uint64_t kBeganMs = 1'700'000'000'000;
+  const backup::RestoredTransfers transfers(file, {}, kBeganMs + ++restores_);
+  for (const std::string& bytes : slices_) {
+    broker::ContentsSlice slice = decode_saved_slice(bytes);
+    slice.transfers.decisions = transfers.decisions(0, slice.from, slice.next).decisions;
+    slices_to_load_.push_back(broker::encode_slice(slice));
+  }
 }
 
 void BackupTaker::tick() {
@@ -53,7 +67,10 @@ void BackupTaker::begin_backup() {
   is_reading_ = true;
   backup_ = {queue_, {site_.world.now()}};
   uid_ = 0;
-  request_ = {.max_bytes = pick<std::size_t>(site_.world.prng, {1'000, 10'000, 1 << 20})};
+  request_ = {.max_bytes = pick<std::size_t>(site_.world.prng, {1'000, 10'000, 1 << 20}),
+              .transfers = true};
+  summary_ = {};
+  positions_.clear();
   // The restore of many bursts in the smallest slices would outlast the run.
   if (std::ranges::any_of(scene_.plan.flow_of(queue_).publishers, &PublisherPlan::burst))
     request_.max_bytes = std::max<std::size_t>(request_.max_bytes, 10'000);
@@ -64,7 +81,7 @@ void BackupTaker::read_slice(whole_nodes::App& app) {
   const auto* def = app.broker().catalogue().find_queue("/", scene_.history.queues[queue_].name);
   if (def == nullptr) return;
   if (uid_ != 0 && def->uid != uid_) begin_backup();  // The queue has been deleted.
-  uid_ = def->uid;
+  summary_.queue.uid = uid_ = def->uid;
   if (app.group().replica().core(uid_) == nullptr && !app.broker().queues().served(uid_)) return;
   const auto job = std::make_shared<broker::ReadJob>(app.contents_host(), *def, request_);
   run_job(
@@ -76,7 +93,14 @@ void BackupTaker::take_slice(broker::ReadOutcome outcome) {
   History& history = scene_.history;
   const broker::ContentsSlice slice = decode_saved_slice(outcome.slice);
   for (broker::SliceWalk walk(slice); !walk.at_end(); walk.advance())
-    for (const MessageId id : messages_of(history, walk.message())) backup_.messages.insert(id);
+    for (broker::Position p = walk.position();
+         const MessageId id : messages_of(history, walk.message())) {
+      backup_.messages.insert(id);
+      positions_[p++] = id;
+    }
+  for (const auto& decision : slice.transfers.decisions) summary_.transfers.add(decision);
+  if (request_.until == 0) summary_.transfers.receipts = slice.transfers.receipts;
+  summary_.parts = {{{}, slice.next}};
   world.trace("the backup of {} has read {} messages from {} on, of {} in the queue",
               history.queues[queue_].name, outcome.count, request_.from, outcome.messages);
   if (outcome.count != 0) slices_.push_back(std::move(outcome.slice));
@@ -86,7 +110,7 @@ void BackupTaker::take_slice(broker::ReadOutcome outcome) {
   is_reading_ = false;
   backup_.span.end = world.now();
   if (history.queues[queue_].restored_into && slices_to_load_.empty() && !slices_.empty()) {
-    slices_to_load_.swap(slices_);
+    load_saved_slices();
     backup_.is_restored = true;
   }
   saved_ = history.backups.size();

@@ -4,9 +4,11 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
+#include "node/backup/backup_file.h"
 #include "node/queues/contents/contents_jobs.h"
 #include "tests/simulation/combined/clients/client.h"
 
@@ -20,11 +22,14 @@ class BackupTaker {
 
   BackupTaker(Site& site, Scene& scene, QueueId queue, Timing timing = Timing::periodic);
 
-  /// These four require is_done(). The last three refer to the last backup.
+  /// These require is_done(). All but the first refer to the last backup.
   void save();
   void restore();
   const Backup& saved() const { return scene_.history.backups.at(saved_); }
   broker::Position end() const { return request_.until; }
+  /// The queue's uid, end and transfers, as the tool finds them in the file.
+  const backup::QueueSummary& summary() const { return summary_; }
+  const std::map<broker::Position, MessageId>& positions() const { return positions_; }
 
   QueueId queue() const { return queue_; }
   bool is_done() const { return !is_reading_ && loaded_ == slices_to_load_.size(); }
@@ -36,6 +41,7 @@ class BackupTaker {
   void begin_backup();
   void read_slice(whole_nodes::App& app);
   void take_slice(broker::ReadOutcome outcome);
+  void load_saved_slices();
   void load_slice(whole_nodes::App& app);
   /// Steps a job on the node until it ends, and calls `done` unless the attempt has been given up.
   void run_job(whole_nodes::App& app, Step step, std::function<void()> done);
@@ -52,10 +58,13 @@ class BackupTaker {
   bool is_reading_{false};
   Backup backup_;
   metadata::QueueUid uid_{0};
+  backup::QueueSummary summary_;
+  std::map<broker::Position, MessageId> positions_;
   broker::ReadRequest request_;
   std::deque<std::string> slices_;
   std::deque<std::string> slices_to_load_;  ///< A load that was given up may still point into them.
   std::size_t loaded_{0};
+  std::uint64_t restores_{0};
 };
 
 }  // namespace warren::simulation::combined

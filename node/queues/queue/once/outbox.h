@@ -85,7 +85,7 @@ class Outbox {
   void decide(Position p, std::string route);
   /// For the decisions that the caller logs together with their messages.
   TransferNumbers& numbers() { return numbers_; }
-  /// A former leader has decided these transfers.
+  /// A former leader has decided these transfers, or a restore has brought them.
   void inherit(const codec::ReturnedRun& run);
   /// Call before the message of a dead letter or a due message is removed.
   void finish(Position p);

@@ -39,6 +39,8 @@ class ReceivedTransfers {
   codec::TransferReceipt receipt_for(const Transfer& transfer, std::span<const RecordRef> records,
                                      const TransferHost& host) const;
 
+  /// By the source and its tenure.
+  const auto& numbers() const { return *numbers_; }
   bool empty() const { return numbers_.empty(); }
   std::uint64_t range_count() const { return ranges_; }
   std::size_t memory_bytes() const;
