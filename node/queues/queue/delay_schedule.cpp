@@ -21,14 +21,18 @@ constexpr Millis kClockCheck = 10'000;  // the wall clock may be set
 constexpr Millis kClockLead = 5'000;    // by which a former leader's clock may have been ahead
 
 /// The wall time at which a waiting message leaves. Messages that leave together share two commits,
-/// so those of a long schedule wait for a common time. An exchange that deduplicates holds messages
-/// without a delay, and a released message must not overtake one that is due.
+/// so those of a long schedule wait for others that are due soon. An exchange that deduplicates
+/// holds messages without a delay, and a released message must not overtake one that is due.
 Millis leaving_time(const DelayIndex& index, const QueueSettings& settings, DelayPlace place) {
   static constexpr Bound<std::size_t> kPunctualMax{"punctual delayed messages", 100, 2};
   constexpr Millis kStepMs = 25;
-  const bool is_punctual = index.size() <= kPunctualMax || settings.deduplicates ||
-                           index.first_in(DelayStage::released) != nullptr;
-  return is_punctual ? place.due_ms() : (place.due_ms() + kStepMs - 1) / kStepMs * kStepMs;
+  const Millis due = place.due_ms();
+  if (index.size() <= kPunctualMax || settings.deduplicates ||
+      index.first_in(DelayStage::released) != nullptr)
+    return due;
+  const Millis common = (due + kStepMs - 1) / kStepMs * kStepMs;
+  const auto later = index.entries_from({DelayStage::waiting, due + 1, 0});
+  return !later.empty() && later.front().place.due_ms() <= common ? common : due;
 }
 
 }  // namespace

@@ -174,10 +174,11 @@ TEST_F(DelaysTest, AWindowIsUnderWayAndTheRestFollows) {
 }
 
 TEST_F(DelaysTest, MessageKeepsItsBodyAfterEarlierMessagesLeave) {
-  for (int i = 1; i <= 200; ++i) delay(std::to_string(i).c_str(), static_cast<std::uint64_t>(i));
+  for (int i = 1; i <= 200; ++i)
+    delay(std::to_string(i).c_str(), static_cast<std::uint64_t>(i) * 25);
   run();
   for (int i = 1; i <= 200; ++i) {
-    advance(1);
+    advance(25);
     ASSERT_EQ(sent(), Bodies{std::to_string(i)});
   }
 }

@@ -42,6 +42,7 @@ class DueBodiesTest : public QueueTest {
     index_bytes_ = host_.delayed_messages.used();
   }
   /// Lets the messages up to `end` become due, and expects each of them once and in its turn.
+  /// The messages leave in steps of 25, which end with the turns 0, 25, 50 and so on.
   void drain(int end = kMessages, Millis step = 20) {
     for (Millis left = end - next_; left > 0; left -= step) {
       advance(std::min(step, left));
@@ -87,7 +88,7 @@ TEST_F(DueBodiesTest, MessagesThatAreDueTogetherLeaveInOrderIfFewOfThemFit) {
 TEST_F(DueBodiesTest, ANodeThatIsShortOfMemoryMakesNoCopies) {
   host_.delayed_messages.set_share(8'000);
   publish_scattered();
-  drain(2 * kEntries);
+  drain(2 * kEntries + 1);
   EXPECT_LE(most_bytes_, index_bytes_ + 20'000);
 }
 
@@ -102,7 +103,7 @@ TEST_F(DueBodiesTest, ALongEntryIsCopiedInParts) {
 
 TEST_F(DueBodiesTest, CopiedMessagesSurviveARestart) {
   publish_scattered();
-  drain(kMessages / 2);
+  drain(kMessages / 2 + 1);
   restart();
   drain();
   EXPECT_EQ(ready() + unacked(), 0U);
