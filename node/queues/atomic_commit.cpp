@@ -16,7 +16,7 @@ namespace {
 constexpr Bound<std::size_t> kPieceBytesMax{"bytes of a commit's piece", 512 << 10, 4 << 10};
 // The same for unsorted messages of several priorities.
 constexpr std::size_t kMixedPieceBytesMax = 128 << 10;
-constexpr Bound<std::size_t> kPieceCopiesMax{"copies of a commit's piece", 4'096, 2};
+constexpr Bound<std::size_t> kPieceCopiesMax{"copies of a commit's piece", kParcelMessagesMax, 2};
 constexpr Bound<std::size_t> kPieceDeliveriesMax{"deliveries of a commit's piece", 2'048, 1};
 
 /// split_mix() is a bijection, so the commits of one process never collide.
@@ -163,6 +163,7 @@ void AtomicCommit::start(Done done) {
   anchor_ = anchor;
   const bool is_one_record =
       settlements_.empty() && targets_.size() == 1 && end_of_piece() == messages_.size();
+  if (do_parts_wait_) return send_piece();
   anchor&& is_one_record ? send_whole(*anchor) : ask_for_room();
 }
 
@@ -245,7 +246,7 @@ void AtomicCommit::send_piece() {
   if (room_ != CommitResult::stored) return finish(room_);
   auto anchor = anchor_.lock();
   if (!anchor || !find_queue(anchor->def().uid)) {
-    if (sent_.pieces != 0) return finish(CommitResult::deleted);
+    if (sent_.pieces != 0 || do_parts_wait_) return finish(CommitResult::deleted);
     settlements_.clear();  // The deliveries of a deleted queue need none.
     for (RoutedMessage& message : messages_) message.origin = 0;
     anchor_ = anchor = choose_anchor();
@@ -253,7 +254,7 @@ void AtomicCommit::send_piece() {
   }
   const std::size_t first = std::exchange(sent_.messages, end_of_piece());
   BlockRef block = pack_parcel(std::span(messages_).subspan(first, sent_.messages - first), traits_,
-                               links_.clock.wall_ms());
+                               links_.clock.wall_ms(), do_parts_wait_);
   links_.work.budget().pay(kMicrosecondOfWork + std::ssize(block->bytes()) / 4);
   for (std::size_t n = first; n < sent_.messages; ++n) messages_[n].block.reset();
   CommitPiece piece{commit_id(links_.node, links_.heir), sent_.pieces++, false, is_by_operator_,
@@ -262,7 +263,9 @@ void AtomicCommit::send_piece() {
   has_sent_decision_ = piece.decides =
       sent_.messages == messages_.size() && sent_.settlements == settlements_.size();
   const RecordRef record{0, 0};
-  send(*anchor, std::move(block), {&record, 1}, {.commit = std::move(piece)});
+  using enum PublishTerms::Limits;
+  send(*anchor, std::move(block), {&record, 1},
+       {.commit = std::move(piece), .limits = do_parts_wait_ ? all_or_none : each});
 }
 
 void AtomicCommit::send(QueueEndpoint& queue, BlockRef block, std::span<const RecordRef> records,

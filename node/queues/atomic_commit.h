@@ -64,6 +64,11 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   /// returns to its queue if the only target of its message is deleted, and the result is
   /// `unknown`. The commit of an operator is always a move.
   void declare_move() { is_move_ = true; }
+  /// Declares that no target may hold the others up. None is asked for room, any queue can be one,
+  /// and the result is `stored` while parts still wait in the anchor for a full or unavailable one.
+  /// It is `full` if too many do. Requires: the feature flag lasting_transfers, and no move.
+  void let_parts_wait() { do_parts_wait_ = true; }
+  bool do_parts_wait() const { return do_parts_wait_; }
   /// As PublishBatch::order_guard and traits. Only a commit without settlements has a guard.
   void set_publisher(std::shared_ptr<OrderGuard> guard, PublisherTraits traits) {
     guard_ = std::move(guard);
@@ -128,7 +133,7 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   std::optional<PriorityLevels> levels_;  ///< by which the messages are sorted
   std::size_t unanswered_rooms_{0};
   CommitResult room_{CommitResult::stored};
-  bool is_by_operator_{false}, is_move_{false};
+  bool is_by_operator_{false}, is_move_{false}, do_parts_wait_{false};
   bool has_sent_decision_{false}, is_handed_over_{false}, has_ended_{false};
 };
 

@@ -55,13 +55,14 @@ void LetterRun::add_number(const TransferTicket& ticket) {
   if (!terms_) terms_ = std::make_shared<PublishTerms>(PublishTerms{numbers.describe(id.tenure)});
   WARREN_ASSERT(numbers.is_open(id) && terms_->transfer->tenure == id.tenure);
   terms_->transfer->numbers.push_back(id.number);
-  has_unlogged_ |= !ticket.original.is_logged && strategy_ != LetterStrategy::parcel;
+  has_unlogged_ |= !ticket.original.is_logged;
 }
 
-void LetterRun::add_parcel(Position position, OpenParcel parcel, const TransferTicket& ticket,
+void LetterRun::add_parcel(Position position, OpenParcel parcel, std::optional<Transfer> transfer,
                            const TransferHost& host) {
-  add_number(ticket);
-  terms_->limits = PublishTerms::Limits::waived;
+  using enum PublishTerms::Limits;
+  terms_ = std::make_shared<PublishTerms>(PublishTerms{
+      .transfer = std::move(transfer), .limits = parcel.waits_for_room ? all_or_none : waived});
   letters_.push_back({position});
   records_.push_back(std::move(parcel.block));
   record_count_ = parcel.count;

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -62,10 +63,10 @@ class LetterRun {
   /// Copies the next piece of that body, and returns its size.
   std::size_t copy_some();
   /// Requires: the run is empty, and `host` finds all targets of the parcel.
-  void add_parcel(Position position, OpenParcel parcel, const TransferTicket& ticket,
+  void add_parcel(Position position, OpenParcel parcel, std::optional<Transfer> transfer,
                   const TransferHost& host);
   /// 0 if the letters have no numbers.
-  std::uint64_t tenure() const { return terms_ ? terms_->transfer->tenure : 0; }
+  std::uint64_t tenure() const { return terms_ && terms_->transfer ? terms_->transfer->tenure : 0; }
   /// Makes a target take the letters even if it may have forgotten their tenure.
   void vouch_for_tenure() { terms_->transfer->oldest_tenure = 0; }
   /// Ends the collection. `settled` is called once for each target, possibly after the run's end.

@@ -25,6 +25,13 @@ bool was_refused_for(const PublishBatch& batch, RefusalReason reason) {
   return std::ranges::count(batch.refusals, reason, &Refusal::reason) != 0;
 }
 
+/// The number of the part's messages from the first refused one on.
+std::uint32_t records_from_refusal(const LetterRun::Part& part) {
+  const auto first = std::ranges::lower_bound(part.records, std::ranges::min(part.batch->rejected),
+                                              {}, &RecordRef::number);
+  return static_cast<std::uint32_t>(part.records.end() - first);
+}
+
 RestoreMark restore_mark_in(const Departure& way) {
   return way.block ? MessageView(way.block->data()).restore_mark() : 0;
 }
@@ -196,16 +203,27 @@ bool TransferSender::send_parcel(metadata::QueueUid source, const Delivery& mess
   WARREN_ASSERT(parcel.has_value());
   work_.budget().pay(
       kParcelCost + (parcel->block ? std::ssize(parcel->block->bytes()) / kParcelBytesPerUnit : 0));
+  Transfer transfer = message.ticket->outbox.numbers().describe(
+      message.ticket->original.id, parcel->waits_for_room ? parcel->count : 0);
+  publish_parcel(source, message.position, std::move(*parcel), std::move(transfer), must_wait);
+  return true;
+}
+
+void TransferSender::publish_parcel(metadata::QueueUid source, Position position, OpenParcel parcel,
+                                    std::optional<Transfer> transfer, bool must_wait) {
   open_ = std::make_shared<LetterRun>(source, LetterStrategy::parcel);
-  open_->add_parcel(message.position, std::move(*parcel), *message.ticket, queues_);
+  open_->add_parcel(position, std::move(parcel), std::move(transfer), queues_);
   if (must_wait) open_->fail_parcel();
   flush();
-  return true;
 }
 
 bool TransferSender::leave_out_waiting(TargetLines& lines, Position position, OpenParcel& parcel,
                                        const ParcelAttempt& attempt) const {
   std::vector<TargetLines::Stop> route;
+  for (const TargetLines::Stop& stop : lines.awaited_by(position))
+    if (const auto part = parcel.parts.find(stop.target);
+        parcel.waits_for_room && part != parcel.parts.end() && stop.messages < part->second.size())
+      part->second.erase(part->second.begin(), part->second.end() - stop.messages);
   for (const auto& [target, records] : parcel.parts) {
     if (!lines.lacks(position, target)) continue;
     if (!has_ended(target, lines))
@@ -318,7 +336,10 @@ void TransferSender::tell_lines(const RunKey& key, metadata::QueueUid target) {
         never_fits(owner_.settings_for(*def), MessageView(batch.block->data()).body_size()))
       answer = Answer::too_large;
   }
-  lines->on_answer(run.letters().front().position, part.line, answer, clock_.steady_ms());
+  const Position position = run.letters().front().position;
+  if (is_parcel && was_refused_for(batch, RefusalReason::maxlen))
+    lines->note_rest(position, part.line, records_from_refusal(part));
+  lines->on_answer(position, part.line, answer, clock_.steady_ms());
   if (answer == Answer::accepted || answer == Answer::too_large || batch.withdrawn || is_parcel)
     return;
   // The target's next leader would not know of the refusal, and would accept the successors.

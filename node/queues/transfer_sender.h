@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -117,6 +118,8 @@ class TransferSender {
   /// The same for the parts of a parcel.
   bool leave_out_waiting(TargetLines& lines, Position position, OpenParcel& parcel,
                          const ParcelAttempt& attempt) const;
+  void publish_parcel(metadata::QueueUid source, Position position, OpenParcel parcel,
+                      std::optional<Transfer> transfer, bool must_wait);
   bool has_ended(metadata::QueueUid target, const TargetLines& lines) const;
   /// Null unless this node serves the queue, and it has made a transfer.
   Outbox* outbox(metadata::QueueUid source) const;

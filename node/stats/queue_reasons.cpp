@@ -224,7 +224,7 @@ Lines higher_inflow(const QueueFacts& facts) {
 Lines waiting_commits(const QueueFacts& facts) {
   if (facts.waiting_commits == 0) return {};
   return {fmt::format(
-      "{} committed transactions wait here for a target queue that is unavailable; their "
+      "{} committed transactions wait here for a target queue that is unavailable or full; their "
       "deliveries count as unacknowledged",
       facts.waiting_commits)};
 }

@@ -390,7 +390,7 @@ confirms_slow:
 inflow_higher:
   meaning: More messages come in than go out.
 commits_waiting:
-  meaning: Committed transactions wait for a target queue that is unavailable.
+  meaning: Committed transactions wait for a target queue that is unavailable, or those of a federation link for a full one.
 copies_behind:
   meaning: A node's copies lack more than 100,000 entries.
   alerts:

@@ -1,6 +1,7 @@
 #include "node/queues/queue/enqueuer.h"
 
 #include <algorithm>
+#include <bit>
 #include <optional>
 
 #include "node/queues/queue/publishing/run_splitter.h"
@@ -86,18 +87,27 @@ std::vector<RecordRef> Enqueuer::admit(PublishBatch& batch, std::span<const Reco
   using Limits = PublishTerms::Limits;
   const Limits limits = batch.terms ? batch.terms->limits : Limits::each;
   std::vector<RecordRef> admitted;
-  const auto bodies = [&] { return scan_records(*batch.block, records).bodies; };
   const bool must_fit =
       batch.traits.forbids_drops && state_.settings->overflow == Overflow::drop_head;
-  if (limits == Limits::each && !must_fit)
+  const auto fits = [&](std::size_t count) {
+    const auto bodies = [&] { return scan_records(*batch.block, records.first(count)).bodies; };
+    return count == 0 ||
+           (must_fit ? !departures_.over_length(count, bodies().bytes)
+                     : limits == Limits::waived || departures_.has_room_for(bodies(), consumers));
+  };
+  if (limits == Limits::each && !must_fit) {
     admitted = mark != 0 ? departures_.admit_restored(batch, records, mark)
                          : departures_.admit(batch, records, consumers, dying);
-  else if (records.empty() ||
-           (must_fit ? !departures_.over_length(records.size(), bodies().bytes)
-                     : limits == Limits::waived || departures_.has_room_for(bodies(), consumers)))
+  } else if (fits(records.size())) {
     admitted.assign(records.begin(), records.end());
-  else
-    batch.reject(records, state_.queue.def().uid, RefusalReason::maxlen);
+  } else {
+    std::size_t count = 0;
+    if (!must_fit && batch.terms->transfer && batch.terms->transfer->numbers.size() > 1)
+      for (std::size_t step = std::bit_floor(records.size()); step != 0; step /= 2)
+        if (count + step < records.size() && fits(count + step)) count += step;
+    admitted.assign(records.begin(), records.begin() + static_cast<std::ptrdiff_t>(count));
+    batch.reject(records.subspan(count), state_.queue.def().uid, RefusalReason::maxlen);
+  }
   if (batch.origin.sequence != 0 && admitted.size() != records.size())
     state_.ledger.repeats().producers().refused(batch.origin);
   state_.history().account.refused += records.size() - admitted.size();

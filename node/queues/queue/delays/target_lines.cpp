@@ -209,6 +209,16 @@ TargetLines::Verdict TargetLines::offer(Position p, Target target, Millis now) {
   return Verdict::send;
 }
 
+void TargetLines::note_rest(Position p, Target target, std::uint32_t messages) {
+  std::vector<Stop>& route = messages_.at(p).route;
+  const auto stop = std::ranges::lower_bound(route, target, {}, &Stop::target);
+  if (stop == route.end() || stop->target != target || messages >= stop->messages) return;
+  count_owed(*stop, false);
+  stop->messages = messages;
+  count_owed(*stop, true);
+  if (const auto line = lines_.find(target); line != lines_.end()) line->second.pause = 0;
+}
+
 void TargetLines::on_answer(Position p, Target target, Answer answer, Millis now) {
   Message& message = messages_.at(p);
   if (answer == Answer::accepted) {

@@ -87,6 +87,8 @@ class TargetLines {
   /// line and `may_start_over` is set, the attempt counts as its first.
   void set_route(Position p, std::vector<Stop> route, bool may_start_over);
   Verdict offer(Position p, Target target, Millis now);
+  /// The target lacks only the last `messages` of its part. Progress shortens its next pause.
+  void note_rest(Position p, Target target, std::uint32_t messages);
   /// Requires: the verdict was `send`.
   void on_answer(Position p, Target target, Answer answer, Millis now);
 

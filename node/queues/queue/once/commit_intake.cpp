@@ -17,14 +17,15 @@ bool is_final_settlement(Settle how) { return how == Settle::ack || is_rejection
 LogIndex CommitIntake::take(PublishBatch& batch, std::span<const RecordRef> records) {
   const CommitPiece& piece = *batch.terms->commit;
   OpenCommits& commits = state_.unready.commits();
-  const bool is_able = state_.leads && records.size() == 1 && !commits.is_full();
+  const bool lacks_room = state_.leads && commits.lacks_room_for(batch);
+  const bool is_able = state_.leads && records.size() == 1 && !commits.is_full() && !lacks_room;
   std::vector<Taken> taken;
   if (is_able && commits.expects(piece.commit, piece.index) && take_deliveries(piece, taken))
     return log(batch, records.front(), taken);
   commits.drop(piece.commit);
   if (batch.origin.sequence != 0) state_.ledger.repeats().producers().refused(batch.origin);
-  batch.reject(records, state_.queue.def().uid,
-               is_able ? RefusalReason::not_held : RefusalReason::outage);
+  using enum RefusalReason;
+  batch.reject(records, state_.queue.def().uid, is_able ? not_held : lacks_room ? maxlen : outage);
   return 0;
 }
 

@@ -16,6 +16,12 @@ constexpr Millis kStagedPatienceMs = 15'000;
 constexpr Bound<Millis> kRefusalPatienceMs{"patience with a refusal", 10'000, 2'000};
 constexpr Bound<std::uint64_t> kWaitingCommitsMax{"waiting commits", 8'192, 256};
 constexpr Bound<std::uint64_t> kDecidedCommitsMax{"decided commits", 65'536, 1'024};
+constexpr Bound<std::size_t> kWaitingDeliveriesMax{"deliveries of waiting parts", 65'536, 64};
+
+/// See AtomicCommit::let_parts_wait.
+bool lets_parts_wait(const PublishBatch& batch) {
+  return batch.terms->limits == PublishTerms::Limits::all_or_none;
+}
 
 }  // namespace
 
@@ -34,6 +40,13 @@ bool OpenCommits::expects(std::uint64_t commit, std::uint32_t piece) const {
 
 bool OpenCommits::is_full() const {
   return open_ && (waiting_commits() >= kWaitingCommitsMax || open_->decided >= kDecidedCommitsMax);
+}
+
+bool OpenCommits::lacks_room_for(const PublishBatch& batch) const {
+  if (!lets_parts_wait(batch)) return false;
+  const Holder* const holder = state_.unready.holders().find(kCommitHolder);
+  return is_full() || (batch.terms->commit->index == 0 && holder != nullptr &&
+                       holder->held.size() >= kWaitingDeliveriesMax);
 }
 
 void OpenCommits::add(Position p, Parcel parcel, bool decides, LogIndex index, BlockRef block) {
@@ -76,7 +89,8 @@ bool OpenCommits::await(std::uint64_t commit, PublishBatch& batch) {
 
 void OpenCommits::limit_wait(std::uint64_t id, const Commit& commit) {
   if (commit.stage != Stage::decided || !commit.refused_at || commit.waiting.empty()) return;
-  open_->deadlines[id] = *commit.refused_at + kRefusalPatienceMs;
+  open_->deadlines[id] = *commit.refused_at;
+  if (!lets_parts_wait(*commit.waiting.front())) open_->deadlines[id] += kRefusalPatienceMs;
   state_.wants_pump = true;
 }
 
@@ -216,7 +230,8 @@ void OpenCommits::return_deliveries(Commit& commit) {
 void OpenCommits::answer(Commit& commit, bool has_arrived) {
   commit.decision.reset();
   for (PublishBatchRef& batch : std::exchange(commit.waiting, {})) {
-    if (!has_arrived) batch->reject(0, state_.queue.def().uid, RefusalReason::outage);
+    if (!has_arrived && !lets_parts_wait(*batch))
+      batch->reject(0, state_.queue.def().uid, RefusalReason::outage);
     open_->answers.push_back(std::move(batch));
   }
 }

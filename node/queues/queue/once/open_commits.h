@@ -40,6 +40,9 @@ class OpenCommits {
   bool expects(std::uint64_t commit, std::uint32_t piece) const;
   /// Whether so many commits wait for unavailable targets that no further one is taken.
   bool is_full() const;
+  /// Whether the batch is a piece of a commit whose parts wait for room, and that must wait itself
+  /// because too many do.
+  bool lacks_room_for(const PublishBatch& batch) const;
   /// The parcel has been appended as the record `index`. It begins `block`, unless that is null.
   void add(Position p, Parcel parcel, bool decides, LogIndex index, BlockRef block = {});
   /// Gives a staged commit up. Its deliveries return to the queue.

@@ -11,12 +11,14 @@
 namespace warren::broker {
 namespace {
 
-constexpr std::uint8_t kParcelVersion = 1, kParcelVersionWithOrigins = 2;
+constexpr std::uint8_t kParcelVersion = 1, kParcelVersionWithOrigins = 2, kParcelVersionWaiting = 3;
 
-std::string encode_routes(std::span<const RoutedMessage> messages, std::uint32_t traits) {
+std::string encode_routes(std::span<const RoutedMessage> messages, std::uint32_t traits,
+                          bool waits_for_room) {
   const bool has_origins = std::ranges::any_of(messages, &RoutedMessage::origin);
-  std::string routes(1,
-                     static_cast<char>(has_origins ? kParcelVersionWithOrigins : kParcelVersion));
+  std::string routes(1, static_cast<char>(has_origins      ? kParcelVersionWithOrigins
+                                          : waits_for_room ? kParcelVersionWaiting
+                                                           : kParcelVersion));
   put_varint(routes, traits);
   put_varint(routes, messages.size());
   for (std::size_t first = 0, end = 0; first < messages.size(); first = end) {
@@ -70,10 +72,10 @@ bool is_worth_sharing(const MessageView& parcel, std::string_view records) {
 }  // namespace
 
 BlockRef pack_parcel(std::span<const RoutedMessage> messages, PublisherTraits traits,
-                     Millis wall_ms) {
+                     Millis wall_ms, bool waits_for_room) {
   constexpr std::string_view kNoProperties{"\0\0", 2};
   const std::string routes =
-      encode_routes(messages, traits.encode(static_cast<std::uint64_t>(wall_ms)));
+      encode_routes(messages, traits.encode(static_cast<std::uint64_t>(wall_ms)), waits_for_room);
   std::size_t bytes = routes.size();
   for (const RoutedMessage& message : messages) bytes += message.block->size();
   RecordHeader header{};
@@ -99,11 +101,12 @@ std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms,
   ByteReader in(parcel.body());
   OpenParcel open;
   const std::uint8_t version = in.u8();
-  if (version != kParcelVersion && version != kParcelVersionWithOrigins) return std::nullopt;
+  if (version < kParcelVersion || version > kParcelVersionWaiting) return std::nullopt;
+  open.waits_for_room = version == kParcelVersionWaiting;
   take_routes(in, open);
   while (version == kParcelVersionWithOrigins && in.ok() && open.origins.size() < open.count)
     open.origins.push_back(take_varint(in));
-  if (!in.ok()) return std::nullopt;
+  if (!in.ok() || (open.waits_for_room && open.count > kParcelMessagesMax)) return std::nullopt;
   if (choose) choose(open);
   if (open.parts.empty()) return open;
   const std::string_view bytes = in.bytes(in.remaining());

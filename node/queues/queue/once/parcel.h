@@ -15,6 +15,9 @@
 
 namespace warren::broker {
 
+/// The numbers of transfers depend on it, so it must never change.
+inline constexpr std::uint32_t kParcelMessagesMax = 4'096;
+
 /// A message of a transaction.
 struct RoutedMessage {
   BlockRef block;  ///< with one record
@@ -26,16 +29,18 @@ struct RoutedMessage {
 };
 
 /// Returns a block whose only record is the parcel. A message's block loses its contents unless it
-/// is shared, so that no large body is in memory twice.
+/// is shared, so that no large body is in memory twice. A parcel that `waits_for_room` has no
+/// origins, and needs the feature flag lasting_transfers.
 BlockRef pack_parcel(std::span<const RoutedMessage> messages, PublisherTraits traits,
-                     Millis wall_ms);
+                     Millis wall_ms, bool waits_for_room = false);
 
 struct OpenParcel {
   BlockRef block;          ///< has the messages, which arrive now; null if there are no parts
   std::uint32_t count{0};  ///< of the block's records, which may include the parcel itself
   PublisherTraits traits;
-  std::map<metadata::QueueUid, std::vector<RecordRef>> parts;  ///< by target
-  std::vector<std::uint64_t> origins;  ///< by record number; empty if no message has one
+  std::map<metadata::QueueUid, std::vector<RecordRef>> parts{};  ///< by target
+  std::vector<std::uint64_t> origins{};  ///< by record number; empty if no message has one
+  bool waits_for_room{false};            ///< a full target takes only the messages that fit
 };
 /// Returns nothing if the parcel is malformed. `choose` may remove parts before any message is
 /// copied. A single large message is not copied if the parcel

@@ -1,10 +1,12 @@
 #include "node/queues/queue/once/transfer_numbers.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/bound.h"
+#include "node/queues/queue/once/parcel.h"
 
 namespace warren::broker {
 namespace {
@@ -73,6 +75,19 @@ Transfer TransferNumbers::describe(std::uint64_t tenure) const {
     if (above != 0) transfer.finished.push_back({range.end, above});
     above = range.first;
   });
+  return transfer;
+}
+
+/// The numbers of single messages lie above all that decide() returns.
+Transfer TransferNumbers::describe(TransferId parcel, std::uint32_t messages) const {
+  WARREN_ASSERT(is_open(parcel) && messages <= kParcelMessagesMax);
+  const auto first_of = [messages](std::uint64_t number) {
+    return messages == 0 ? number : (std::uint64_t{1} << 61) + number * kParcelMessagesMax;
+  };
+  Transfer transfer = describe(parcel.tenure);
+  for (NumberRange& range : transfer.finished) range = {first_of(range.first), first_of(range.end)};
+  transfer.numbers.resize(std::max(messages, 1U));
+  std::iota(transfer.numbers.begin(), transfer.numbers.end(), first_of(parcel.number));
   return transfer;
 }
 

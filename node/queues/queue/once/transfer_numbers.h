@@ -34,6 +34,9 @@ class TransferNumbers {
   void end_turn();
   /// The head of a transfer of this tenure, without its numbers.
   Transfer describe(std::uint64_t tenure) const;
+  /// The transfer of a parcel. Unless `messages` is 0, each of them gets a number of its own, so
+  /// that a target can take some of them.
+  Transfer describe(TransferId parcel, std::uint32_t messages) const;
 
  private:
   using ByTenure = std::map<std::uint64_t, IntervalSet>;

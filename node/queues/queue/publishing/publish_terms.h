@@ -61,7 +61,9 @@ struct CommitPiece {
 
 struct PublishTerms {
   /// How the length limits that refuse publishes apply. Unless they apply to each message, the
-  /// messages are stored in one record.
+  /// messages are stored in one record. With `all_or_none`, a refusal makes no dead letter, and a
+  /// transfer whose messages have their own numbers is taken as far as it fits. For a commit's
+  /// piece, `all_or_none` says that its parts wait for room in their targets.
   enum class Limits : std::uint8_t { each, all_or_none, waived };
 
   std::optional<Transfer> transfer{};
