@@ -1,6 +1,7 @@
 #pragma once
-// Sends the dead letters, the due messages and the parcels of this node's queues to their targets,
-// and tracks whether they have arrived. queue/once/README.md describes the steps.
+// Sends the dead letters, the due messages and the parcels of this node's queues, and the refused
+// messages of its links, to their targets, and tracks whether they have arrived.
+// queue/once/README.md describes the steps.
 
 #include <cstdint>
 #include <deque>
@@ -25,6 +26,7 @@
 namespace warren::broker {
 
 class LetterRun;
+class LinkSource;
 struct OpenParcel;
 class Outbox;
 class Queues;
@@ -52,6 +54,20 @@ class TransferSender {
   /// As QueueHost::send_parcel.
   bool send_parcel(metadata::QueueUid source, const Delivery& message,
                    const ParcelAttempt& attempt);
+  /// A seat among the links of this node. The channels that follow each other in it continue one
+  /// range of numbers, so a target remembers no more for them than for one.
+  struct LinkSeat {
+    metadata::QueueUid id{0};
+    std::uint64_t next_number{0};
+    LinkSource* link{nullptr};  ///< null = the seat is free
+  };
+  LinkSeat add_link(LinkSource& link);
+  /// Withdraws the link's attempts. It has used the numbers below `seat.next_number`.
+  void remove_link(const LinkSeat& seat);
+  /// Sends a link's message to the targets whose lines allow it. Returns false if the link must try
+  /// again in a later turn.
+  bool send_refused(metadata::QueueUid seat, Position position, OpenParcel message,
+                    std::optional<Transfer> transfer);
   /// Publishes the collected dead letters.
   void flush();
   /// Reports the outcomes to the source queues. Call once per turn.
@@ -66,7 +82,7 @@ class TransferSender {
   }
   /// The full queue that has just refused messages of a restore which `source` keeps; 0 = none.
   metadata::QueueUid refuser_of_restored(metadata::QueueUid source) const;
-  /// As Outbox::owed_to, for a queue of this node.
+  /// As Outbox::owed_to, for a queue of this node. The source 0 stands for all its links.
   std::uint64_t owed(metadata::QueueUid source, metadata::QueueUid target) const;
   /// The queue was deleted, or another node leads it.
   enum class Why : std::uint8_t { deleted, deposed };
@@ -120,6 +136,8 @@ class TransferSender {
                          const ParcelAttempt& attempt) const;
   void publish_parcel(metadata::QueueUid source, Position position, OpenParcel parcel,
                       std::optional<Transfer> transfer, bool must_wait);
+  /// Null unless the source is the seat of a link.
+  LinkSource* link_in(metadata::QueueUid source) const;
   bool has_ended(metadata::QueueUid target, const TargetLines& lines) const;
   /// Null unless this node serves the queue, and it has made a transfer.
   Outbox* outbox(metadata::QueueUid source) const;
@@ -162,6 +180,7 @@ class TransferSender {
   std::set<metadata::QueueUid> waiting_;
   std::set<metadata::QueueUid> awaiting_metadata_;
   std::pair<metadata::Freshness, bool> awaited_in_;  // with lacks_majority(), when the first began
+  std::vector<LinkSeat> seats_;
   Obstacles waits_;
   std::set<metadata::QueueUid> released_;  // sources that retry after the next answers
 };

@@ -103,6 +103,12 @@ void repeat_later(Broker& broker, std::vector<std::function<void()>>& line, meta
   });
 }
 
+/// The name of an exchange link's queue has the downstream vhost unless that is its own.
+bool may_be_upstream_of(const metadata::QueueDef& def, const std::string& vhost) {
+  return def.arguments.find("x-internal-purpose") != nullptr &&
+         (def.vhost == vhost || def.name.find(':' + vhost + ':') != std::string::npos);
+}
+
 Millis last_failover_of(const Broker& broker) {
   const auto& recent = broker.failovers().recent();
   return recent.empty() ? 0 : recent.front().wall_ms;
@@ -162,13 +168,16 @@ void DebtInquiries::ask_all_sources(const metadata::DeleteQueue& deletion, Done 
   });
 }
 
-/// Only dead letters and due messages count. A shovelled or moved message returns to its source,
-/// and a commit that has not arrived is unconfirmed, so it may as well have followed the deletion.
+/// Only dead letters, due messages and those of exchange links count. A shovelled or moved message
+/// returns to its source, and a commit that has not arrived is unconfirmed, so it may as well have
+/// followed the deletion.
 bool DebtInquiries::has_unserved_source(const metadata::DeleteQueue& deletion) const {
   RemovedRoutes routes{deletion.vhost, deletion.name, deletion.uid};
   const auto is_source = [&](metadata::QueueUid uid) {
     const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
-    if (def == nullptr || uid == deletion.uid || def->vhost != deletion.vhost) return false;
+    if (def == nullptr || uid == deletion.uid) return false;
+    if (may_be_upstream_of(*def, deletion.vhost)) return true;
+    if (def->vhost != deletion.vhost) return false;
     if (def->delays) return routes.may_carry_from(broker_, def->name);
     return routes.may_carry_letters_of(broker_, *def,
                                        obeyed_settings(broker_, *def, broker_.policies_for(*def)));
@@ -189,7 +198,8 @@ void DebtInquiries::answer(const metadata::Command& removal, Done done) {
   const auto inquiry = std::make_shared<Inquiry>(Inquiry{std::move(done)});
   // Only its own node knows of every fault of a queue.
   if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&removal))
-    inquiry->sum.is_complete = !has_unserved_source(*deletion);
+    inquiry->sum = {broker_.queues().sender().owed(0, deletion->uid),
+                    !has_unserved_source(*deletion)};
   auto step = [this, inquiry, routes, behind = metadata::QueueUid{0}]() mutable {
     const bool has_more = visit_debtors(behind, [&](metadata::QueueUid uid) {
       if (uid == routes->queue) return;

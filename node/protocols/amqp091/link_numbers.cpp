@@ -5,25 +5,9 @@
 #include <numeric>
 #include <utility>
 
-#include "base/plumbing/hashes.h"
 #include "node/queues/queue/once/link_source.h"
 
 namespace warren::broker {
-namespace {
-
-/// A queue would drop the messages of a channel that had the source of an earlier one.
-metadata::QueueUid new_link_source(Broker& broker) {
-  std::uint64_t hash = split_mix(static_cast<std::uint64_t>(broker.env().wall_ms()));
-  for (const std::uint64_t part :
-       {broker.options().self, broker.pipes().incarnation(), broker.next_holder()})
-    hash = split_mix(hash + part);
-  return link_source(hash);
-}
-
-}  // namespace
-
-LinkNumbers::LinkNumbers(Broker& broker, LinkPublishes& link)
-    : broker_(broker), link_(link), source_(new_link_source(broker)) {}
 
 void LinkNumbers::number(PublishBatch& batch, std::optional<NumberRange> kept) {
   unsettled_.insert(batch.first_seq);
@@ -44,26 +28,30 @@ std::optional<Transfer> LinkNumbers::by_offsets(std::uint32_t count) {
   return transfer.tenure != 0 ? std::optional(std::move(transfer)) : std::nullopt;
 }
 
-/// The finished numbers join the ranges of a queue that gets only some of the messages.
-Transfer LinkNumbers::by_sequence(const PublishBatch& batch,
-                                  std::optional<NumberRange> kept) const {
-  constexpr std::uint64_t kHourMs = 3'600'000;
-  const std::uint64_t hour = 1 + static_cast<std::uint64_t>(broker_.env().wall_ms()) / kHourMs;
-  Transfer transfer{source_, hour, hour};
+/// The finished numbers join the ranges of a queue that gets only some of the messages. They
+/// include those of the channels that have had the seat before.
+std::optional<Transfer> LinkNumbers::by_sequence(const PublishBatch& batch,
+                                                 std::optional<NumberRange> kept) {
+  const std::uint64_t process = broker_.pipes().incarnation();
+  if (process == 0 || first_ / kNumbersOfSeat >= kNumberedSeats) return std::nullopt;
+  Transfer transfer{link_source(broker_.options().self), process, process};
   const std::uint64_t answered_end = *unsettled_.begin();
-  transfer.finished.push_back({0, kept ? std::min(kept->first, answered_end) : answered_end});
-  if (kept && kept->end < answered_end) transfer.finished.push_back({kept->end, answered_end});
+  transfer.finished.push_back(
+      {first_ - first_ % kNumbersOfSeat,
+       first_ + (kept ? std::min(kept->first, answered_end) : answered_end)});
+  if (kept && kept->end < answered_end)
+    transfer.finished.push_back({first_ + kept->end, first_ + answered_end});
   transfer.numbers.resize(batch.count);
-  std::iota(transfer.numbers.begin(), transfer.numbers.end(), batch.first_seq);
+  std::iota(transfer.numbers.begin(), transfer.numbers.end(), first_ + batch.first_seq);
+  end_ = first_ + batch.first_seq + batch.count;
   return transfer;
 }
 
-/// Without an oldest tenure, a queue does not refuse it as too old.
 std::optional<Transfer> LinkNumbers::repetition_of(const PublishBatch& batch,
                                                    std::uint32_t record) {
   if (!batch.terms || !batch.terms->transfer) return std::nullopt;
   const Transfer& first = *batch.terms->transfer;
-  return Transfer{first.source, first.tenure, 0, {}, {first.number_of(record)}};
+  return Transfer{first.source, first.tenure, first.oldest_tenure, {}, {first.number_of(record)}};
 }
 
 }  // namespace warren::broker

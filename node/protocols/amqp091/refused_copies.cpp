@@ -1,30 +1,30 @@
 #include "node/protocols/amqp091/refused_copies.h"
 
 #include <algorithm>
-#include <memory>
-#include <set>
 #include <string_view>
 #include <utility>
 
 #include "base/bound.h"
-#include "cluster/metadata/remainder.h"
 #include "node/broker/dead_letter.h"
 #include "node/message/properties.h"
+#include "node/queues/queue/once/parcel.h"
 
 namespace warren::broker {
 namespace {
 
-constexpr Bound<Millis> kRefusedCopyPauseMs{"pause of a link's refused message", 1'000, 100};
-constexpr Bound<std::size_t> kRefusedCopyRoundMax{"round of a link's refused messages", 256, 1};
+constexpr Bound<std::size_t> kRefusedCopiesAtOnce{"round of a link's refused messages", 256, 1};
 
 bool may_hide_arrival(const Refusal& refusal) { return refusal.reason != RefusalReason::maxlen; }
 
 }  // namespace
 
-RefusedCopies::~RefusedCopies() {
-  for (const auto& [uid, lane] : lanes_)
-    for (const PublishBatchRef& batch : lane.round) batch->abandon();
-}
+RefusedCopies::RefusedCopies(ChannelCalls& channel)
+    : channel_(channel),
+      sender_(channel.broker().queues().sender()),
+      seat_(sender_.add_link(*this)),
+      numbers_(channel.broker(), link_, seat_.next_number) {}
+
+RefusedCopies::~RefusedCopies() { sender_.remove_link({seat_.id, numbers_.end()}); }
 
 void RefusedCopies::number(PublishBatch& batch) {
   std::optional<NumberRange> kept;
@@ -45,11 +45,13 @@ std::optional<std::vector<metadata::QueueUid>> RefusedCopies::current_route(
   return routed;
 }
 
-bool RefusedCopies::has_another_route(const Kept& kept, metadata::QueueUid queue) const {
-  const MessageView message(kept.block->data());
+bool RefusedCopies::has_another_route(std::uint64_t sequence) const {
+  const MessageView message(kept_.at(sequence).block->data());
   if (message.exchange().empty()) return false;  // The default exchange has no bindings.
-  const auto route = current_route(message);
-  return route && (route->size() != kept.lacking || std::ranges::count(*route, queue) == 0);
+  auto route = current_route(message);
+  if (route) std::ranges::sort(*route);
+  return route && !std::ranges::equal(*route, lines_.awaited_by(sequence), {}, {},
+                                      &TargetLines::Stop::target);
 }
 
 void RefusedCopies::take(PublishBatch& batch) {
@@ -71,112 +73,79 @@ void RefusedCopies::take(PublishBatch& batch) {
 }
 
 /// A batch does not record the queues that have accepted a message, so the message is routed once
-/// more.
+/// more. A queue that has refused it may have been deleted since.
 void RefusedCopies::keep(const PublishBatch& batch, const MessageView& message,
                          const std::vector<Refusal>& refusals) {
   const std::uint32_t record = refusals.front().record;
   const std::uint64_t sequence = batch.first_seq + record;
   const auto route = current_route(message);
+  const auto has_refused = [&refusals](metadata::QueueUid queue) {
+    return std::ranges::count(refusals, queue, &Refusal::queue) != 0;
+  };
   kept_.emplace(sequence, Kept{Block::copy_of(message.record(), kEntryFront), batch.traits,
-                               LinkNumbers::repetition_of(batch, record), refusals.size(),
-                               route && route->size() > refusals.size(),
+                               LinkNumbers::repetition_of(batch, record),
+                               route && !std::ranges::all_of(*route, has_refused),
                                std::ranges::any_of(refusals, may_hide_arrival)});
   link_.kept_bytes += message.record_size();
   ++link_.refusals;
-  for (const Refusal& refusal : refusals) {
-    Lane& lane = lanes_[refusal.queue];
-    if (lane.waiting.empty())
-      lane.paused_until = channel_.broker().steady_ms() + kRefusedCopyPauseMs;
-    lane.was_full |= refusal.reason == RefusalReason::maxlen;
-    lane.waiting.push_back(sequence);
-  }
-}
-
-std::vector<RefusedCopies::Answer> RefusedCopies::advance() {
-  for (auto& [uid, lane] : lanes_)
-    if (std::ranges::all_of(lane.round, [](const auto& batch) { return batch->settled(); }))
-      end_round(lane);
-  give_up_untaken();
-  for (auto& [uid, lane] : lanes_) {
-    if (!lane.round.empty() || lane.waiting.empty()) continue;
-    const auto queue = channel_.broker().queues().endpoint(uid);
-    if (!queue || metadata::is_remainder(queue->def()))
-      for (const std::uint64_t sequence : std::exchange(lane.waiting, {}))
-        leave_lane(sequence, false);
-    else if (channel_.broker().steady_ms() >= lane.paused_until && queue->takes_publishes())
-      begin_round(lane, *queue);
-  }
-  std::erase_if(lanes_, [](const auto& entry) { return entry.second.waiting.empty(); });
-  return std::exchange(answers_, {});
-}
-
-void RefusedCopies::end_round(Lane& lane) {
-  if (lane.round.empty()) return;
-  std::vector<std::uint64_t> refused;
-  for (const PublishBatchRef& batch : std::exchange(lane.round, {})) {
-    const std::uint64_t sequence = lane.waiting.front();
-    lane.waiting.pop_front();
-    kept_.at(sequence).is_in_doubt |= std::ranges::any_of(batch->refusals, may_hide_arrival);
-    batch->rejected.empty() ? leave_lane(sequence, true) : refused.push_back(sequence);
-  }
-  lane.waiting.insert(lane.waiting.begin(), refused.begin(), refused.end());
-  link_.refusals += refused.size();
-  lane.round_size =
-      refused.empty() ? std::min<std::size_t>(2 * lane.round_size, kRefusedCopyRoundMax) : 1;
-  if (!refused.empty()) lane.paused_until = channel_.broker().steady_ms() + kRefusedCopyPauseMs;
-}
-
-void RefusedCopies::begin_round(Lane& lane, QueueEndpoint& queue) {
-  // With `all_or_none`, reject-publish-dlx makes no further dead letter of each attempt.
-  const auto limits =
-      lane.was_full ? PublishTerms::Limits::all_or_none : PublishTerms::Limits::each;
-  for (std::size_t n = 0; n < std::min(lane.round_size, lane.waiting.size()); ++n) {
-    const Kept& kept = kept_.at(lane.waiting[n]);
-    const PublishBatchRef batch(new PublishBatch(static_cast<Publisher*>(this)));
-    batch->block = kept.block;
-    batch->count = 1;
-    batch->traits = kept.traits;
-    if (lane.was_full || kept.transfer)
-      batch->terms = std::make_shared<const PublishTerms>(
-          PublishTerms{.transfer = kept.transfer, .limits = limits});
-    lane.round.push_back(batch);
-    channel_.broker().flow().count_bytes(kept.block->size());
-    const RecordRef record{0, 0};
-    batch->expect();
-    queue.publish(*batch, {&record, 1});
-    batch->answered();
-  }
+  std::vector<TargetLines::Stop> stops;
+  stops.reserve(refusals.size());
+  for (const Refusal& refusal : refusals) stops.push_back({refusal.queue, refusal.queue});
+  lines_.add(sequence, static_cast<Millis>(sequence), {});
+  lines_.set_route(sequence, std::move(stops), false);
+  for (const Refusal& refusal : refusals)
+    lines_.on_answer(sequence, refusal.queue, TargetLines::Answer::refused,
+                     channel_.broker().steady_ms());
+  lines_.end_attempt(sequence);
 }
 
 /// A message that no queue has taken follows the current bindings, so it returns to its source when
-/// they have changed. It must leave all its lanes at once, so no attempt may be under way.
-void RefusedCopies::give_up_untaken() {
-  if (!std::ranges::all_of(lanes_, [](const auto& entry) { return entry.second.round.empty(); }))
-    return;
-  std::set<std::uint64_t> returning;
-  for (const auto& [uid, lane] : lanes_) {
-    if (link_.keeps_refused && channel_.broker().steady_ms() < lane.paused_until) continue;
-    for (const std::uint64_t sequence : lane.waiting) {
-      const Kept& kept = kept_.at(sequence);
-      const bool returns = !kept.is_taken && !kept.is_in_doubt &&
-                           (!link_.keeps_refused || has_another_route(kept, uid));
-      if (returns) returning.insert(sequence);
-      if (link_.keeps_refused && (!returns || returning.size() >= kRefusedCopyRoundMax)) break;
-    }
+/// they have changed.
+std::vector<RefusedCopies::Answer> RefusedCopies::advance() {
+  for (const std::uint64_t sequence : std::exchange(arrived_, {})) finish(sequence);
+  for (auto at = kept_.begin(); !link_.keeps_refused && at != kept_.end();)
+    if (const auto& [sequence, kept] = *at++; kept.may_return()) finish(sequence);
+  for (std::size_t n = 0; n < kRefusedCopiesAtOnce; ++n) {
+    const std::vector<Position> due = lines_.next(channel_.broker().steady_ms(), 1);
+    if (due.empty()) break;
+    if (kept_.at(due.front()).may_return() && has_another_route(due.front()))
+      finish(due.front());
+    else if (!send(due.front()))
+      break;
   }
-  if (returning.empty()) return;
-  for (auto& [uid, lane] : lanes_)
-    for (const std::uint64_t sequence : std::exchange(lane.waiting, {}))
-      returning.contains(sequence) ? leave_lane(sequence, false) : lane.waiting.push_back(sequence);
+  return std::exchange(answers_, {});
 }
 
-void RefusedCopies::leave_lane(std::uint64_t sequence, bool has_arrived) {
-  const auto kept = kept_.find(sequence);
-  kept->second.is_taken |= has_arrived;
-  if (--kept->second.lacking != 0) return;
-  link_.kept_bytes -= kept->second.block->size();
-  answers_.push_back({sequence, kept->second.is_taken});
-  kept_.erase(kept);
+bool RefusedCopies::send(std::uint64_t sequence) {
+  Kept& kept = kept_.at(sequence);
+  OpenParcel message{
+      .block = kept.block, .count = 1, .traits = kept.traits, .waits_for_room = true};
+  for (const TargetLines::Stop& stop : lines_.awaited_by(sequence))
+    message.parts[stop.target] = {{0, 0}};
+  channel_.broker().flow().count_bytes(kept.block->size());
+  kept.is_under_way = sender_.send_refused(seat_.id, sequence, std::move(message), kept.transfer);
+  return kept.is_under_way;
+}
+
+void RefusedCopies::on_answer(Position sequence, const PublishBatch& batch) {
+  Kept& kept = kept_.at(sequence);
+  kept.is_taken |= batch.rejected.empty();
+  kept.is_in_doubt |= std::ranges::any_of(batch.refusals, may_hide_arrival);
+  link_.refusals += batch.rejected.empty() ? 0 : 1;
+}
+
+void RefusedCopies::end_attempt(Position sequence, bool has_arrived) {
+  channel_.want_flush();
+  if (has_arrived) return arrived_.push_back(sequence);
+  kept_.at(sequence).is_under_way = false;
+  lines_.end_attempt(sequence);
+}
+
+void RefusedCopies::finish(std::uint64_t sequence) {
+  const auto kept = kept_.extract(sequence);
+  lines_.remove(sequence);
+  link_.kept_bytes -= kept.mapped().block->size();
+  answers_.push_back({kept.key(), kept.mapped().is_taken});
 }
 
 }  // namespace warren::broker

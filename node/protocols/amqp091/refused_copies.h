@@ -1,32 +1,30 @@
 #pragma once
 // The messages of a shovel or a federation link that a queue has refused. A nack would make the
 // link repeat such a message for all its queues, and would count against the delivery limit of its
-// source. The channel therefore keeps it unconfirmed, and offers it again, as the same transfer, to
-// the queues that lack it.
+// source. The channel therefore keeps it unconfirmed, and the node's TransferSender sends it again,
+// as the same transfer, to the queues that lack it.
 
-#include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <vector>
 
 #include "node/protocols/amqp091/channel_calls.h"
 #include "node/protocols/amqp091/link_numbers.h"
+#include "node/queues/queue/once/link_source.h"
 
 namespace warren::broker {
 
 /// Owner: the channel's confirms. A message is named by its publish sequence number.
-class RefusedCopies final : private Publisher {
+class RefusedCopies final : private LinkSource {
  public:
   struct Answer {
     std::uint64_t sequence;
     bool is_taken;  ///< by at least one queue
   };
 
-  explicit RefusedCopies(ChannelCalls& channel)
-      : channel_(channel), numbers_(channel.broker(), link_) {}
-  ~RefusedCopies() override;
+  explicit RefusedCopies(ChannelCalls& channel);
+  ~RefusedCopies();
   RefusedCopies(const RefusedCopies&) = delete;
   RefusedCopies& operator=(const RefusedCopies&) = delete;
 
@@ -46,36 +44,33 @@ class RefusedCopies final : private Publisher {
     BlockRef block;  ///< one record
     PublisherTraits traits;
     std::optional<Transfer> transfer;
-    std::size_t lacking;  ///< the number of lanes that have it
     bool is_taken;
     bool is_in_doubt;  ///< a queue may have stored it, and lost the answer
-  };
-  /// The messages that one queue lacks. Each accepted round of attempts doubles the next one, so a
-  /// full queue gets one message a second, and a queue that has room again soon gets them all.
-  struct Lane {
-    std::deque<std::uint64_t> waiting;
-    std::vector<PublishBatchRef> round;  ///< the attempts for the first waiting messages
-    std::size_t round_size{1};
-    Millis paused_until{0};
-    bool was_full{false};
+    bool is_under_way{false};
+
+    bool may_return() const { return !is_taken && !is_in_doubt && !is_under_way; }
   };
 
-  void on_settled(PublishBatch& /*batch*/) override { channel_.want_flush(); }
+  TargetLines& lines() override { return lines_; }
+  void on_answer(Position sequence, const PublishBatch& batch) override;
+  void end_attempt(Position sequence, bool has_arrived) override;
+
   /// The result is empty if the properties are malformed.
   std::optional<std::vector<metadata::QueueUid>> current_route(const MessageView& message) const;
-  bool has_another_route(const Kept& kept, metadata::QueueUid queue) const;
+  bool has_another_route(std::uint64_t sequence) const;
   void keep(const PublishBatch& batch, const MessageView& message,
             const std::vector<Refusal>& refusals);
-  void end_round(Lane& lane);
-  void begin_round(Lane& lane, QueueEndpoint& queue);
-  void give_up_untaken();
-  void leave_lane(std::uint64_t sequence, bool has_arrived);
+  bool send(std::uint64_t sequence);
+  void finish(std::uint64_t sequence);
 
   ChannelCalls& channel_;
+  TransferSender& sender_;
+  const TransferSender::LinkSeat seat_;
   LinkPublishes link_;
   LinkNumbers numbers_;
   std::map<std::uint64_t, Kept> kept_;
-  std::map<metadata::QueueUid, Lane> lanes_;
+  TargetLines lines_;
+  std::vector<std::uint64_t> arrived_;  ///< they stay kept until advance() answers them
   std::vector<Answer> answers_;
 };
 

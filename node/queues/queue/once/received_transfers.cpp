@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <set>
 
 #include "base/plumbing/hashes.h"
 #include "base/varint.h"
@@ -15,27 +14,6 @@ constexpr std::uint8_t kReceiptsVersion = 1;
 /// A receipt of release 0.8.0 drops the lowest ranges beyond this number, in every copy alike.
 constexpr std::size_t kRangesOfOldReceipts = 32'768;
 constexpr std::size_t kForgottenAtOnce = 8;
-
-/// The tenure of a link's channel is the hour of the first attempt, and the channel repeats an
-/// attempt each second. It has none left once the target has taken transfers in many later hours.
-/// Hours without a transfer do not count, because the target may have been out of reach.
-template <class Numbers>
-std::vector<metadata::QueueUid> find_idle_links(const Numbers& all, metadata::QueueUid sender) {
-  constexpr std::size_t kLaterHours = 24;
-  const auto links = all.lower_bound({kFirstLinkSource, 0});
-  std::set<std::uint64_t> latest;
-  for (auto at = links; at != all.end(); ++at) {
-    latest.insert(at->first.second);
-    if (latest.size() > kLaterHours) latest.erase(latest.begin());
-  }
-  std::vector<metadata::QueueUid> idle;
-  for (auto at = links; at != all.end() && idle.size() < kForgottenAtOnce; ++at) {
-    const auto [source, hour] = at->first;
-    const bool is_last = std::next(at) == all.end() || std::next(at)->first.first != source;
-    if (is_last && hour < *latest.begin() && source != sender) idle.push_back(source);
-  }
-  return idle;
-}
 
 }  // namespace
 
@@ -110,13 +88,13 @@ void ReceivedTransfers::add(const codec::TransferReceipt& receipt) {
 }
 
 /// The search begins at a place that depends on the tenure, so it reaches all entries in time.
+/// It leaves out the sources of links, of which there is only one for each node.
 std::vector<metadata::QueueUid> ReceivedTransfers::find_deleted(const Transfer& transfer,
                                                                 const TransferHost& host) const {
   static constexpr Bound<std::size_t> kFewSources{"few sources", 64, 1};
   const auto& all = *numbers_;
   std::vector<metadata::QueueUid> deleted;
   if (all.size() < kFewSources || all.contains({transfer.source, transfer.tenure})) return deleted;
-  if (is_link_source(transfer.source)) return find_idle_links(all, transfer.source);
   const auto end = all.lower_bound({kFirstLinkSource, 0});
   if (end == all.begin()) return deleted;
   const metadata::QueueUid lowest = all.begin()->first.first, highest = std::prev(end)->first.first;

@@ -58,23 +58,27 @@ TEST(ReceivedTransfers, ATenureStaysWhileItsSourceHasUnfinishedTransfersInIt) {
   EXPECT_FALSE(received.contains(7, {kTenures, 1})) << "its queue is deleted";
 }
 
-TEST(ReceivedTransfers, ALinkIsForgottenOnlyAfterManyHoursOfOtherTransfers) {
+TEST(ReceivedTransfers, TheLinksOfANodeAreForgottenOnlyByItsLaterProcessesAndThenRefused) {
   struct Host : TransferHost {
     bool is_deleted(metadata::QueueUid) const override { return true; }
   } const host;
   ReceivedTransfers received;
-  const auto take = [&](metadata::QueueUid source, std::uint64_t hour) {
+  const auto take = [&](metadata::QueueUid source, std::uint64_t process) {
     const RecordRef record{0, 0};
-    received.add(received.receipt_for({source, hour, hour, {}, {1}}, {&record, 1}, host));
+    received.add(received.receipt_for({source, process, process, {}, {1}}, {&record, 1}, host));
   };
-  constexpr std::uint64_t kLinks = 200;
-  for (std::uint64_t n = 0; n < kLinks; ++n) take(link_source(n), 1);
-  take(7, 1);
-  take(link_source(1), 1'000);  // after a long outage
-  for (std::uint64_t n = 0; n < kLinks; ++n) ASSERT_TRUE(received.contains(link_source(n), {1, 1}));
-  for (std::uint64_t hour = 1'001; hour < 1'030; ++hour) take(link_source(hour), hour);
-  EXPECT_FALSE(received.contains(link_source(0), {1, 1}));
-  EXPECT_TRUE(received.contains(link_source(1'010), {1'010, 1}));
+  take(link_source(1), 1);
+  for (std::uint64_t other = 2; other < 200; ++other) {
+    take(link_source(other), other);
+    take(other, other);
+  }
+  EXPECT_TRUE(received.contains(link_source(1), {1, 1}));
+  for (std::uint64_t process = 2; process < 20; ++process) take(link_source(1), process);
+  EXPECT_FALSE(received.contains(link_source(1), {1, 1}));
+  PublishBatch late(nullptr);
+  late.terms =
+      std::make_shared<PublishTerms>(PublishTerms{Transfer{link_source(1), 1, 1, {}, {1}}});
+  EXPECT_TRUE(received.may_have_forgotten(late, host));
 }
 
 TEST(FingerprintLog, ItsRowsRestoreTheFingerprintsThatAreNotForgotten) {
