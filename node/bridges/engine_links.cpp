@@ -48,7 +48,8 @@ EngineLinks::EngineLinks(SocketShared& shared, const char* cause, const char* no
       cause_(cause),
       noun_(noun),
       ports_{std::make_unique<Port>(*this, shovel::End::source),
-             std::make_unique<Port>(*this, shovel::End::destination)} {}
+             std::make_unique<Port>(*this, shovel::End::destination)},
+      moves_(shared.broker, std::bind_front(&EngineLinks::transaction, this)) {}
 
 EngineLinks::~EngineLinks() = default;
 
@@ -88,6 +89,7 @@ void EngineLinks::tick(shovel::Engine& engine) {
   for (const auto& port : ports_)
     if (const std::shared_ptr<ShovelLink> link = port->link) link->tick();
   engine.on_tick(shared_.loop.running_ms());
+  moves_.tick(engine);
   flush();
 }
 

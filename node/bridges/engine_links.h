@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "node/bridges/local_moves.h"
 #include "node/bridges/shovel_link.h"
 #include "node/shovel/engine.h"
 
@@ -26,8 +27,7 @@ class EngineLinks {
   /// Call after each call into the engine, because either end may now have output or be able to
   /// read again.
   void flush();
-  /// As ShovelLink::transaction().
-  broker::TransactionCommit* transaction(shovel::End end) const;
+  LocalMoves& moves() { return moves_; }
   /// As ShovelLink::publishes(), for the destination.
   broker::LinkPublishes* publishes() const;
   /// The refusals of which the engine has not heard; see LinkUser::repeats_refused().
@@ -38,12 +38,15 @@ class EngineLinks {
  private:
   class Port;
 
+  broker::TransactionCommit* transaction(shovel::End end) const;
+
   SocketShared& shared_;
   const char* const cause_;
   const char* const noun_;
   shovel::Engine* engine_{nullptr};
   std::uint64_t kept_refusals_{0};
   std::array<std::unique_ptr<Port>, 2> ports_;
+  LocalMoves moves_;
 };
 
 }  // namespace warren::server

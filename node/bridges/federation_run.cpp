@@ -160,6 +160,7 @@ boost::json::object FederationRun::row() const {
   row["forwarded"] = current.forwarded;
   row["pending"] = current.pending;
   row["refused"] = current.refused + links_.kept_refusals();
+  if (current.is_atomic) row["atomic"] = true;
   if (!current.warning.empty())
     row["warning"] = current.warning;
   else if (current.blocked)

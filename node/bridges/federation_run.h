@@ -61,6 +61,7 @@ class FederationRun final : private federation::LinkHost {
   void connect(federation::End end, const shovel::Uri& uri) override;
   void disconnect(federation::End end) override { links_.disconnect(end); }
   void status_changed() override;
+  shovel::MoveHost* moves() override { return &links_.moves(); }
   void finished(const std::string& problem) override;
   bool counted() const { return phase_ == Phase::preparing || phase_ == Phase::started; }
   federation::LinkStatus status() const;

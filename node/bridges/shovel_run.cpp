@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/json_text.h"
-#include "node/clients/transaction_commit.h"
 
 namespace warren::server {
 
@@ -71,14 +70,6 @@ std::string place(const shovel::Destination& to) {
   return to.exchange ? fmt::format("exchange '{}'", *to.exchange) : "the exchanges of the messages";
 }
 
-shovel::MoveOutcome move_outcome_of(broker::TransactionCommit::Outcome outcome) {
-  using enum broker::TransactionCommit::Outcome;
-  if (outcome == done) return shovel::MoveOutcome::moved;
-  if (outcome == unknown || outcome == deleted) return shovel::MoveOutcome::unknown;
-  if (outcome == not_held) return shovel::MoveOutcome::not_held;
-  return outcome == not_atomic ? shovel::MoveOutcome::not_atomic : shovel::MoveOutcome::refused;
-}
-
 }  // namespace
 
 ShovelRun::ShovelRun(SocketShared& shared, const metadata::ParameterDef& parameter,
@@ -108,30 +99,6 @@ void ShovelRun::connect(End end, const shovel::Uri& uri) {
                   end == End::source ? "source" : "destination");
   tried_destination_ = own_destination();
   links_.connect(*shovel_, end, uri, name);
-}
-
-/// The shovel connects again when it loses a delivery, which would delete an auto-delete source.
-bool ShovelRun::can_commit_moves(const std::string& queue) const {
-  const auto& catalogue = shared_.broker.catalogue();
-  const shovel::Uri& from = shovel_->uri_of(End::source);
-  const shovel::Uri& to = shovel_->uri_of(End::destination);
-  if (!from.is_here() || !to.is_here()) return false;
-  const metadata::QueueDef* source = catalogue.find_queue(from.vhost, queue);
-  if (source == nullptr || !broker::AtomicCommit::takes_part(*source) || source->auto_delete)
-    return false;
-  if (!shovel_->definition().destination.queue) return true;
-  const metadata::QueueDef* target = catalogue.find_queue(own_destination());
-  return target != nullptr && broker::AtomicCommit::can_receive(shared_.broker.queues(), *target);
-}
-
-/// If the source's channel has closed, the deliveries are looked for in vain in the destination's.
-void ShovelRun::attach_deliveries(std::uint64_t first, std::uint64_t last) {
-  move_outcome_ = std::make_shared<shovel::MoveOutcome>(shovel::MoveOutcome::not_held);
-  broker::TransactionCommit* commit = links_.transaction(End::destination);
-  if (commit == nullptr) return;
-  const broker::TransactionCommit* consumer = links_.transaction(End::source);
-  commit->attach(consumer != nullptr ? *consumer : *commit, first, last,
-                 [to = move_outcome_](auto outcome) { *to = move_outcome_of(outcome); });
 }
 
 const metadata::QueueDef* ShovelRun::own_source(const std::string& queue) const {
@@ -179,26 +146,10 @@ void ShovelRun::resume_for_new_destination() {
   if (is_waiting && std::exchange(tried_destination_, destination) != destination) restart();
 }
 
-void ShovelRun::look_at_unconfirmed_moves() {
-  if (!shovel_->has_unconfirmed_moves() || looks_at_source_) return;
-  const metadata::QueueDef* def = own_source(shovel_->source_queue());
-  const auto source = def != nullptr ? shared_.broker.queues().endpoint(def->uid) : nullptr;
-  if (!source) return;
-  looks_at_source_ = true;
-  source->ask_stats(
-      [this, alive = std::weak_ptr<char>(alive_)](const broker::Asked<broker::QueueStats>& stats) {
-        if (alive.expired()) return;
-        looks_at_source_ = false;
-        if (stats.error == broker::QueueError::none)
-          shovel_->note_unacknowledged(stats.value.unacked);
-      });
-}
-
 void ShovelRun::tick() {
   if (!shovel_) return;
   links_.tick(*shovel_);
   if (!on_drained_) store_place(false);
-  look_at_unconfirmed_moves();
   resume_for_new_destination();
   if (finished_ && shared_.loop.running_ms() - finished_at_ > kAskAgain) finished();
 }

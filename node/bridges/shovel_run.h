@@ -44,9 +44,7 @@ class ShovelRun final : private shovel::ShovelHost {
   void drained() override;
   void status_changed() override;
   std::int64_t wall_s() const override { return shared_.loop.wall_ms() / 1000; }
-  bool can_commit_moves(const std::string& queue) const override;
-  void attach_deliveries(std::uint64_t first, std::uint64_t last) override;
-  shovel::MoveOutcome move_outcome() const override { return *move_outcome_; }
+  shovel::MoveHost* moves() override { return &links_.moves(); }
   std::optional<bool> is_stream(const std::string& queue) const override;
   std::optional<shovel::StreamStart> open_stream(const std::string& queue) override;
   void forget_stream() override { place_.end_pass(); }
@@ -58,7 +56,6 @@ class ShovelRun final : private shovel::ShovelHost {
   /// 0 unless the destination is a queue of this cluster, and exists.
   metadata::QueueUid own_destination() const;
   void resume_for_new_destination();
-  void look_at_unconfirmed_moves();
   void tell() const;
 
   SocketShared& shared_;
@@ -69,11 +66,9 @@ class ShovelRun final : private shovel::ShovelHost {
   EngineLinks links_{shared_, "shovel", "a shovel"};
   PlaceRecord place_{shared_.broker, parameter_};
   std::optional<shovel::Shovel> shovel_;
-  /// Shared with the destination's session, which may outlive the connection.
-  std::shared_ptr<shovel::MoveOutcome> move_outcome_;
   std::int64_t changed_s_;
   metadata::QueueUid tried_destination_{0};  ///< own_destination() at the last attempt
-  bool finished_{false}, looks_at_source_{false};
+  bool finished_{false};
   Millis finished_at_{0};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };

@@ -100,9 +100,10 @@ void TransactionCommit::prepare_atomic() {
 }
 
 void TransactionCommit::attach(const TransactionCommit& consumer, std::uint64_t first,
-                               std::uint64_t last, Done report) {
+                               std::uint64_t last, Forwarder forwarder, Done report) {
   const Subscriptions& deliveries = consumer.links_.deliveries;
   attached_ = std::make_unique<Attached>();
+  attached_->forwarder = forwarder;
   attached_->report = std::move(report);
   const std::size_t from = deliveries.unacked_from(first), end = deliveries.unacked_from(last + 1);
   if (end - from != last + 1 - first) return;
@@ -119,7 +120,10 @@ void TransactionCommit::attach(const TransactionCommit& consumer, std::uint64_t 
 bool TransactionCommit::take_attached() {
   const auto source = links_.caller.broker().queues().endpoint(attached_->source);
   if (source && !AtomicCommit::takes_part(source->def())) return false;
-  atomic_->declare_move();
+  attached_->forwarder == Forwarder::exchange_link ? atomic_->let_parts_wait()
+                                                   : atomic_->declare_move();
+  if (attached_->forwarder != Forwarder::shovel)
+    atomic_->set_publisher(nullptr, links_.writer.role().begin_commit());
   if (source)
     atomic_->settle(source, {std::move(attached_->settlement)});
   else
@@ -167,9 +171,10 @@ bool TransactionCommit::take_settlements() {
 bool TransactionCommit::route_some() {
   static constexpr Bound<std::size_t> kRoutedAtOnce{"routed for a commit", 4'096, 1};
   Broker& broker = links_.caller.broker();
-  const auto can_receive = [&broker](metadata::QueueUid uid) {
+  const auto can_receive = [this, &broker](metadata::QueueUid uid) {
     const metadata::QueueDef* def = broker.catalogue().find_queue(uid);
-    return def == nullptr || AtomicCommit::can_receive(broker.queues(), *def);
+    return def == nullptr || atomic_->do_parts_wait() ||
+           AtomicCommit::can_receive(broker.queues(), *def);
   };
   std::vector<metadata::QueueUid> targets;
   for (std::size_t copies = 0; atomic_ && unrouted_ != messages_.end(); ++unrouted_) {

@@ -30,6 +30,9 @@ class TransactionCommit {
     not_atomic
   };
   using Done = std::function<void(Outcome)>;
+  /// A deduplication window applies to the messages of federation links. The commit of an exchange
+  /// link lets its parts wait (AtomicCommit::let_parts_wait), and the others are moves.
+  enum class Forwarder : std::uint8_t { shovel, queue_link, exchange_link };
   struct Links {
     Caller& caller;
     Subscriptions& deliveries;
@@ -46,7 +49,7 @@ class TransactionCommit {
   /// [first, last]. It stores nothing unless it is atomic and each mandatory message has a queue.
   /// Its outcome goes to `report`, and the client is told that it has succeeded.
   void attach(const TransactionCommit& consumer, std::uint64_t first, std::uint64_t last,
-              Done report);
+              Forwarder forwarder, Done report);
   /// Whether the commit's messages are in flight.
   bool publishing() const {
     return stage_ != Stage::idle && stage_ <= Stage::published && has_messages_;
@@ -74,6 +77,7 @@ class TransactionCommit {
   struct Attached {
     metadata::QueueUid source{0};  // 0 = a delivery is not held any more
     CommitSettlement settlement{0, Settle::ack, {}};
+    Forwarder forwarder{Forwarder::shovel};
     Done report;
   };
 

@@ -61,9 +61,15 @@ void BasicLink::on_open(End end) {
   });
 }
 
-void BasicLink::on_both_open() {
-  if (upstream_.ack_mode != AckMode::on_confirm) return prepare();
-  select_confirms([this] { prepare(); });
+void BasicLink::on_both_open() { prepare(); }
+
+void BasicLink::prepare_downstream(const std::string& queue, const Next& done) {
+  using shovel::Move;
+  if (upstream_.ack_mode != AckMode::on_confirm) return done();
+  select_mode(downstream_.kind == Downstream::Kind::queue
+                  ? Move{Move::By::queue_link, queue, downstream_.name}
+                  : Move{Move::By::exchange_link, queue},
+              done);
 }
 
 void BasicLink::fail(End end, const std::string& why) {
@@ -106,13 +112,19 @@ void BasicLink::tick() {
     phase_ = Phase::finished;
   }
   settle();
-  if (phase_ == Phase::running && !holds_acknowledgements_) acknowledge_each();
+  if (phase_ != Phase::running) return;
+  if (!holds_acknowledgements_) acknowledge_each();
+  if (batches_ && batches_->idle_for(now_) != 0 && !keeps_refused()) {
+    leave();
+    start(now_);
+  }
 }
 
 bool BasicLink::reads(End end) const {
   if (end == End::downstream || !consuming()) return true;
   // With confirms, the prefetch stops the deliveries, and the upstream's answers are still needed.
   if (blocked_ && upstream_.ack_mode != AckMode::on_confirm) return false;
+  if (batches_ && batches_->is_full() && !client(End::upstream).calling()) return false;
   return !destination_is_full();
 }
 
@@ -146,22 +158,36 @@ void BasicLink::on_delivery(const shovel::Incoming& message) {
   const shovel::Endpoint* to = endpoint(End::downstream);
   if (!stamp_ || to == nullptr || !to->running() || phase_ == Phase::connecting)
     return fail(End::upstream, "it delivered a message that was not asked for");
-  const HopStamp::Verdict verdict = stamp_->apply(message);
-  if (verdict == HopStamp::Verdict::malformed)
-    return fail(End::upstream, "it delivered a message with malformed properties");
+  if (batches_) return keep_for_commit(message);
+  const Result<bool> is_sent = forward(message);
+  if (!is_sent) return fail(End::upstream, is_sent.error().text);
   const bool acknowledges = upstream_.ack_mode != AckMode::no_ack;
-  if (verdict == HopStamp::Verdict::drop) {
+  if (!*is_sent) {
     if (acknowledges) client(End::upstream).send(amqp::BasicAck{message.tag, false});
     return;
   }
+  if (!to->too_large().empty()) return fail(End::downstream, to->too_large());
+  ++published_;
+  ++forwarded_;
+  if (acknowledges) unsettled_.add(message.tag);
+  if (upstream_.ack_mode == AckMode::on_publish) unsettled_.settle(published_, false, true);
+}
+
+Result<bool> BasicLink::forward(const shovel::Incoming& message) {
+  const HopStamp::Verdict verdict = stamp_->apply(message);
+  if (verdict == HopStamp::Verdict::malformed)
+    return make_error(Errc::invalid_argument, "it delivered a message with malformed properties");
+  if (verdict == HopStamp::Verdict::drop) return false;
   client(End::downstream)
       .publish(destination_of(message.routing_key), stamp_->properties(), message.body,
                message.keep);
-  if (!to->too_large().empty()) return fail(End::downstream, to->too_large());
-  ++published_;
-  ++status_.forwarded;
-  if (acknowledges) unsettled_.add(message.tag);
-  if (upstream_.ack_mode == AckMode::on_publish) unsettled_.settle(published_, false, true);
+  return true;
+}
+
+/// The commit also settles the messages that have travelled far enough.
+Result<void> BasicLink::publish(const shovel::Incoming& message) {
+  if (const Result<bool> is_sent = forward(message); !is_sent) return is_sent.error();
+  return {};
 }
 
 void BasicLink::on_confirm(std::uint64_t number, bool multiple, bool accepted) {
@@ -170,7 +196,7 @@ void BasicLink::on_confirm(std::uint64_t number, bool multiple, bool accepted) {
   if (accepted)
     accepted_at_ = now_;
   else
-    ++status_.refused;
+    ++refused_;
 }
 
 void BasicLink::hold_acknowledgements(bool holds) {
@@ -178,6 +204,7 @@ void BasicLink::hold_acknowledgements(bool holds) {
 }
 
 void BasicLink::acknowledge_confirmed() {
+  if (batches_ && unsettled_.accepted() != 0) accepted_at_ = now_;
   if (const auto tag = unsettled_.take_accepted(std::numeric_limits<std::size_t>::max()))
     client(End::upstream).acknowledge(*tag);
   if (unsettled_.has_overtaken() || is_ending()) acknowledge_each();
@@ -186,6 +213,8 @@ void BasicLink::acknowledge_confirmed() {
 void BasicLink::settle() {
   go_on();
   if (!holds_acknowledgements_) acknowledge_confirmed();
+  if (batches_ && !holds_acknowledgements_ && !is_ending() && is_free(End::downstream))
+    commit(batches_->size());
   if (phase_ != Phase::finished) return;
   phase_ = Phase::idle;
   host_.finished(std::exchange(clean_up_problem_, {}));
@@ -235,7 +264,10 @@ void BasicLink::enter(LinkStatus::State state, std::string reason, std::string w
 LinkStatus BasicLink::status() const {
   LinkStatus out = status_;
   out.blocked = blocked_;
-  out.pending = unsettled_.sent();
+  out.forwarded = forwarded_;
+  out.refused = refused_;
+  out.pending = unsettled_.sent() + unconfirmed_moves_;
+  out.is_atomic = batches_.has_value();
   return out;
 }
 

@@ -42,6 +42,8 @@ class BasicLink : public Link {
   bool is_free(End end) const;
   /// Returns the handler for the refusal of a passive declaration. It calls `missing` after a 404.
   std::function<void(std::uint16_t, const std::string&)> if_missing(Next missing);
+  /// Prepares the downstream for the messages of this queue.
+  void prepare_downstream(const std::string& queue, const Next& done);
   void consume(const std::string& queue, const FieldTable& arguments, const Next& done);
   /// Stops the deliveries without cancelling the consumer, by leaving its prefetch used up.
   void hold_acknowledgements(bool holds);
@@ -50,7 +52,7 @@ class BasicLink : public Link {
   /// Calls advance() if the link runs.
   void go_on();
 
-  std::uint64_t forwarded() const { return status_.forwarded; }
+  std::uint64_t forwarded() const { return forwarded_; }
   Millis now() const { return now_; }
 
   const Upstream upstream_;
@@ -63,6 +65,7 @@ class BasicLink : public Link {
   void on_open(End end) final;
   void on_both_open() final;
   void on_delivery(const shovel::Incoming& message) final;
+  Result<void> publish(const shovel::Incoming& message) final;
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) final;
   void on_both_closed() final;
   void settle() final;
@@ -72,6 +75,8 @@ class BasicLink : public Link {
   void leave() final;
 
   void acknowledge_confirmed() final;
+  /// Returns false if the message has travelled far enough. Errors: it is malformed.
+  Result<bool> forward(const shovel::Incoming& message);
   void enter(LinkStatus::State state, std::string reason, std::string warning);
 
   LinkHost& host_;

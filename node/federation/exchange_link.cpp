@@ -83,7 +83,7 @@ void ExchangeLink::declare_queue() {
   method.arguments.pairs = encoded;
   client(End::upstream)
       .call<amqp::QueueDeclareOk>(
-          method, [this](const amqp::QueueDeclareOk&) { ensure_upstream_exchange(); },
+          method, [this](const amqp::QueueDeclareOk&) { on_upstream_queue(); },
           [this](std::uint16_t code, const std::string& text) {
             if (is_precondition_failed(code)) return keep_queue(text);
             fail(End::upstream, text);
@@ -102,9 +102,13 @@ void ExchangeLink::keep_queue(const std::string& refusal) {
           [this, refusal](const amqp::QueueDeclareOk&) {
             warning_ =
                 "the upstream queue keeps its former arguments until it is deleted: " + refusal;
-            ensure_upstream_exchange();
+            on_upstream_queue();
           },
           if_missing([this, refusal] { fail(End::upstream, refusal); }));
+}
+
+void ExchangeLink::on_upstream_queue() {
+  prepare_downstream(queue_name(), [this] { ensure_upstream_exchange(); });
 }
 
 void ExchangeLink::ensure_upstream_exchange() {

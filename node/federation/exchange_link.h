@@ -31,6 +31,7 @@ class ExchangeLink final : public BasicLink {
   // These are the steps of prepare(), in their order.
   void declare_queue();
   void keep_queue(const std::string& refusal);
+  void on_upstream_queue();
   void ensure_upstream_exchange();
   void choose_suffix();
   void declare_internal_exchange();

@@ -51,6 +51,7 @@ struct LinkStatus {
   std::uint64_t refused{0};    ///< how often the downstream has rejected messages
   std::size_t pending{0};      ///< published messages that await a confirm
   bool blocked{false};         ///< the downstream has blocked publishing
+  bool is_atomic{false};       ///< it moves messages by atomic commits
 };
 
 class LinkHost : public shovel::EngineHost {

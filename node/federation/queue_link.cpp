@@ -38,7 +38,7 @@ void QueueLink::prepare() {
   look.passive = true;
   client(End::upstream)
       .call<amqp::QueueDeclareOk>(
-          look, [this](const amqp::QueueDeclareOk&) { run(); },
+          look, [this](const amqp::QueueDeclareOk&) { on_upstream_queue(); },
           if_missing([this] { declare_upstream_queue(); }));
 }
 
@@ -50,8 +50,12 @@ void QueueLink::declare_upstream_queue() {
   method.auto_delete = downstream_.auto_delete;
   method.arguments.pairs = arguments;
   client(End::upstream).call<amqp::QueueDeclareOk>(method, [this](const amqp::QueueDeclareOk&) {
-    run();
+    on_upstream_queue();
   });
+}
+
+void QueueLink::on_upstream_queue() {
+  prepare_downstream(upstream_queue(), [this] { run(); });
 }
 
 void QueueLink::set_demand(bool has_demand) {

@@ -41,6 +41,7 @@ class QueueLink final : public BasicLink {
   amqp::BasicPublish destination_of(std::string_view routing_key) const override;
 
   void declare_upstream_queue();
+  void on_upstream_queue();
   bool is_sample_due() const;
   void sample_backlog();
   const std::string& upstream_queue() const;

@@ -5,7 +5,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 namespace warren::broker {
@@ -37,8 +36,8 @@ enum class WayRoute : std::uint8_t {
 struct WayRow {
   TransferWay way;
   std::string_view name;
-  std::string_view plural;           ///< for operators
-  std::optional<TransferKind> kind;  ///< nothing: the source keeps an unacknowledged delivery
+  std::string_view plural;  ///< for operators
+  TransferKind kind;        ///< if the source is a replicated queue of this cluster
   WayRoute route;
 };
 
@@ -55,7 +54,7 @@ inline constexpr auto kTransferWays = [] {
       {Way::shovel, "shovel", "shovels", parcel, WayRoute::shovel},
       {Way::move, "move", "moves", parcel, WayRoute::none},
       {Way::sending_back, "sending_back", "letters sent back", parcel, WayRoute::none},
-      {Way::federation, "federation", "federation links", std::nullopt, WayRoute::upstream},
+      {Way::federation, "federation", "federation links", parcel, WayRoute::upstream},
   });
 }();
 

@@ -123,7 +123,8 @@ void Engine::begin_drain(Millis now) {
 void Engine::continue_drain() {
   if (phase_ != Phase::draining) return;
   if (consuming() && client(End::source).running() && !client(End::source).calling()) cancel();
-  const bool is_answered = !consuming() && unsettled_.sent() == 0;
+  const bool is_answered =
+      !consuming() && (batches_ ? batches_->committing() : unsettled_.sent()) == 0;
   if (is_answered && can_requeue()) requeue_refused();
   acknowledge_confirmed();
   if (is_answered) close_ends();
@@ -148,6 +149,7 @@ void Engine::leave() {
   disconnect(End::source);
   disconnect(End::destination);
   unsettled_ = {};
+  batches_.reset();
   published_ = 0;
   blocked_ = false;
   consumer_tag_.reset();

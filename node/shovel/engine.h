@@ -11,9 +11,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "node/shovel/client.h"
+#include "node/shovel/move_batches.h"
+#include "node/shovel/move_host.h"
 #include "node/shovel/unsettled.h"
 
 namespace warren::shovel {
@@ -32,6 +35,8 @@ class EngineHost {
   virtual void disconnect(End end) = 0;
   /// The state or the reason has changed.
   virtual void status_changed() = 0;
+  /// Null if the host makes no atomic commits.
+  virtual MoveHost* moves() { return nullptr; }
 };
 
 /// After every call, the host sends the output of both ends and looks at reads().
@@ -61,6 +66,10 @@ class Engine {
   virtual bool keeps_refused() const { return !is_ending(); }
   /// The URI that is in use, or that was tried last.
   const Uri& uri_of(End end) const;
+  /// Whether commits may still wait for the destination. The host then reports the source's number
+  /// of unacknowledged messages, which include theirs.
+  bool take_doubt() { return std::exchange(has_new_waits_, false) || unconfirmed_moves_ != 0; }
+  void note_unacknowledged(std::uint64_t messages);
 
  protected:
   enum class Phase : std::uint8_t {
@@ -90,7 +99,13 @@ class Engine {
   virtual void on_open(End end);
   virtual void on_both_open() = 0;
   virtual void on_delivery(const Incoming& message) = 0;
+  /// Sends a delivery to the destination. Errors: the message is malformed.
+  virtual Result<void> publish(const Incoming& message) = 0;
   virtual void on_confirm(std::uint64_t number, bool multiple, bool accepted) = 0;
+  /// So many deliveries are not held any more, and may have been moved.
+  virtual void on_moves_in_doubt(std::size_t /*count*/) {}
+  /// So many deliveries that waited for a commit are about to be published with confirms.
+  virtual void on_switch_to_confirms(std::size_t /*count*/) {}
   /// Calls fail(), except while closing. Then on_both_closed() follows the end of the second one.
   virtual void on_end(End end, const std::string& why);
   /// It is also called when a drain has run out of time.
@@ -122,7 +137,14 @@ class Engine {
   /// Whether so much waits to be sent to the destination that the source must not be read.
   bool destination_is_full() const;
 
-  void select_confirms(std::function<void()> done);
+  // atomic commits (engine_commits.cpp)
+  /// Chooses between confirms and atomic commits.
+  void select_mode(const Move& move, std::function<void()> done);
+  /// Requires: `batches_` is set.
+  void keep_for_commit(const Incoming& message);
+  /// Commits up to so many of the kept deliveries, unless a commit is under way or has to wait.
+  void commit(std::uint64_t most);
+
   /// `done` may be empty.
   void begin_consuming(Consumer consumer, std::function<void()> done);
   /// Requires: consuming(), and no call to the source is under way.
@@ -144,19 +166,30 @@ class Engine {
   Millis now_{0};
   Millis deadline_{0};
   Unsettled unsettled_;
-  std::uint64_t published_{0};  ///< on this connection
-  bool blocked_{false};         ///< the destination has blocked publishing
+  std::uint64_t published_{0};               ///< on this connection
+  bool blocked_{false};                      ///< the destination has blocked publishing
+  std::optional<MoveBatches> batches_;       ///< set while atomic commits are used
+  std::uint64_t forwarded_{0}, refused_{0};  ///< since the engine started on this node
+  std::uint64_t unconfirmed_moves_{0};  ///< they have left the engine, and may not have arrived
 
  private:
   class Side;
 
   void disconnect(End end);
   void continue_drain();
+  void select_confirms(std::function<void()> done);
+  void select_transactions(std::function<void()> done);
+  void on_committed();
+  /// Looks for the message that has caused an error. Requires: the destination has a new channel.
+  void halve_batch(End end, const std::string& why);
+  /// Requires: the destination has a new channel.
+  void switch_to_confirms();
   Side& side(End end) const { return *sides_[static_cast<std::size_t>(end)]; }
 
   EngineHost& engine_host_;
   std::array<std::unique_ptr<Side>, 2> sides_;
   std::optional<std::string> consumer_tag_;
+  bool do_parts_wait_{false}, has_new_waits_{false};  ///< see Move::By::exchange_link
 };
 
 }  // namespace warren::shovel

@@ -11,7 +11,7 @@ void MoveBatches::add(const Incoming& message, Millis now) {
   waiting_.push_back({message.tag, std::string(message.exchange), std::string(message.routing_key),
                       std::string(message.properties),
                       is_large ? std::string() : std::string(message.body), message.keep,
-                      is_large ? message.body : std::string_view()});
+                      is_large ? message.body : std::string_view(), message.redelivered});
   bytes_ += waiting_.back().bytes();
 }
 
@@ -28,7 +28,9 @@ Incoming MoveBatches::at(std::size_t index) const {
           one.routing_key,
           one.properties,
           one.keep ? one.large_body : one.small_body,
-          one.keep};
+          one.keep,
+          std::nullopt,
+          one.redelivered};
 }
 
 std::size_t MoveBatches::on_moved(Millis now) {

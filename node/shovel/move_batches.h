@@ -1,5 +1,5 @@
 #pragma once
-// The deliveries of a shovel that wait for an atomic commit, and the size of the next one. Pure.
+// The deliveries of an engine that wait for an atomic commit, and the size of the next one. Pure.
 
 #include <algorithm>
 #include <cstddef>
@@ -13,7 +13,7 @@
 namespace warren::shovel {
 
 /// A refused batch is halved, because the destination may have room for a part of it. A single
-/// message that is refused is repeated after a pause, so the order is kept. Owner: the shovel.
+/// message that is refused is repeated after a pause, so the order is kept. Owner: the engine.
 class MoveBatches {
  public:
   void add(const Incoming& message, Millis now);
@@ -48,6 +48,7 @@ class MoveBatches {
     std::string exchange, routing_key, properties, small_body;
     BlockRef keep;
     std::string_view large_body;  // in `keep`
+    bool redelivered;
 
     std::size_t bytes() const {
       return sizeof *this + properties.size() + small_body.size() + large_body.size();

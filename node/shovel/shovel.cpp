@@ -72,7 +72,6 @@ void Shovel::fail(End end, const std::string& why) {
 }
 
 void Shovel::leave() {
-  batches_.reset();
   awaits_place_.reset();
   Engine::leave();
 }
@@ -101,13 +100,10 @@ bool Shovel::reads(End end) const {
   return !blocked_ && !destination_is_full() && !(batches_ && batches_->is_full());
 }
 
-void Shovel::note_unacknowledged(std::uint64_t messages) {
-  const std::uint64_t own = std::min<std::uint64_t>(messages, unsettled_.sent());
-  unconfirmed_moves_ = std::min(unconfirmed_moves_, messages - own);
-}
-
 Status Shovel::status() const {
   Status out = status_;
+  out.forwarded = forwarded_;
+  out.refused = refused_;
   out.pending = unsettled_.sent() + unconfirmed_moves_;
   out.remaining = left_;
   out.blocked = blocked_;

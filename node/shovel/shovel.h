@@ -12,20 +12,11 @@
 #include "node/shovel/amqp10_endpoint.h"
 #include "node/shovel/definition.h"
 #include "node/shovel/engine.h"
-#include "node/shovel/move_batches.h"
 #include "node/shovel/stamp.h"
 #include "node/shovel/stream_progress.h"
 #include "node/shovel/translator.h"
 
 namespace warren::shovel {
-
-enum class MoveOutcome : std::uint8_t {
-  moved,
-  refused,     ///< the same deliveries may be tried again
-  unknown,     ///< the same, but they are not held any more if they were moved
-  not_held,    ///< a delivery is not the shovel's any more
-  not_atomic,  ///< nothing was moved, because a message needs a confirm
-};
 
 class ShovelHost : public EngineHost {
  public:
@@ -34,12 +25,6 @@ class ShovelHost : public EngineHost {
   /// The shovel has ended after Shovel::drain().
   virtual void drained() {}
   virtual std::int64_t wall_s() const = 0;
-  /// Whether atomic commits can move messages from this source queue to the destination.
-  virtual bool can_commit_moves(const std::string& /*queue*/) const { return false; }
-  /// Makes the destination's next tx.commit acknowledge the source's deliveries in [first, last].
-  /// That commit is answered with commit-ok in any case, and move_outcome() then has its result.
-  virtual void attach_deliveries(std::uint64_t /*first*/, std::uint64_t /*last*/) {}
-  virtual MoveOutcome move_outcome() const { return MoveOutcome::not_atomic; }
   /// Whether the source queue is a stream. The result is empty if the host cannot know that.
   virtual std::optional<bool> is_stream(const std::string& /*queue*/) const { return std::nullopt; }
   /// Returns the last Shovel::stream_place() in that stream that the host has stored. The result is
@@ -84,11 +69,6 @@ class Shovel final : public Engine {
   std::optional<StreamPlace> stream_place() const {
     return stream_ ? stream_->place(left_) : std::nullopt;
   }
-  /// Whether commits with an unknown outcome may still wait for the destination. The host then
-  /// reports the source's number of unacknowledged messages, which include theirs.
-  bool has_unconfirmed_moves() const { return unconfirmed_moves_ != 0; }
-  void note_unacknowledged(std::uint64_t messages);
-  const std::string& source_queue() const { return queue_; }
 
  private:
   std::unique_ptr<Endpoint> make_endpoint(End end, ClientHandler& handler) override;
@@ -129,28 +109,22 @@ class Shovel final : public Engine {
   void consume(std::string queue, std::uint32_t messages);
   /// Returns false if the host does not know yet where the source stream continues.
   bool find_place();
-  void select_transactions(std::function<void()> done);
   Consumer consumer() const;
-  /// Chooses between confirms and atomic commits.
-  void select_mode(std::function<void()> done);
 
   // messages
   void on_delivery(const Incoming& message) override;
   /// Returns false if a delivery of a stream is not to be forwarded.
   bool follows_place(const Incoming& message);
   void forward(const Incoming& message);
-  Result<void> publish(const Incoming& message);
+  Result<void> publish(const Incoming& message) override;
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override;
   void acknowledge(std::size_t most);
   void acknowledge_confirmed() override;
   bool can_requeue() const override { return !stream_; }
   void settle() override;
   void commit_next();
-  void on_committed();
-  /// Looks for the message that has caused an error. Requires: the destination has a new channel.
-  void halve_batch(End end, const std::string& why);
-  /// Requires: the destination has a new channel.
-  void switch_to_confirms();
+  void on_moves_in_doubt(std::size_t count) override;
+  void on_switch_to_confirms(std::size_t count) override;
   void return_refused();
   void read_refused_again();
   void look_for_end();
@@ -167,9 +141,7 @@ class Shovel final : public Engine {
   Millis delivered_at_{0};             ///< time of the last delivery or queue check
   Millis returned_at_{0};              ///< when refused messages were last requeued
   bool source_awaits_acks_{false};  ///< it holds messages back until earlier ones are acknowledged
-  std::vector<std::uint64_t> surplus_;  ///< deliveries beyond `left_`; at most `prefetch_`
-  std::optional<MoveBatches> batches_;  ///< set while atomic commits are used
-  std::uint64_t unconfirmed_moves_{0};
+  std::vector<std::uint64_t> surplus_;         ///< deliveries beyond `left_`; at most `prefetch_`
   std::optional<StreamProgress> stream_;       ///< set if the source is a stream
   std::optional<std::uint32_t> awaits_place_;  ///< with the `messages` of consume()
   Status status_;

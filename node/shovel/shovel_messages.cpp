@@ -73,9 +73,7 @@ void Shovel::forward(const Incoming& message) {
   const Endpoint* to = endpoint(End::destination);
   if (batches_) {
     if (left_ && batches_->size() >= *left_) return endpoint(End::source)->requeue(message.tag);
-    batches_->add(message, now_);
-    ++published_;
-    unsettled_.add(message.tag);
+    keep_for_commit(message);
     if (left_ == batches_->size()) endpoint(End::source)->stop_consuming();
     return;
   }
@@ -94,7 +92,7 @@ void Shovel::forward(const Incoming& message) {
     return;
   }
   ++published_;
-  ++status_.forwarded;
+  ++forwarded_;
   if (definition_.ack_mode == AckMode::no_ack) {
     if (left_ && *left_ > 0) --*left_;
     return;
@@ -156,65 +154,19 @@ void Shovel::commit_next() {
   if (batches_->idle_for(now_) >= kIdle / 2) source_awaits_acks_ = true;
   const bool withholds =
       left_ && batches_->size() < *left_ && !source_awaits_acks_ && !batches_->is_full();
-  const std::uint64_t wanted =
-      withholds ? *left_ - std::min<std::uint64_t>(*left_, prefetch_) : batches_->size();
-  // A destination that has not confirmed earlier commits gets single messages until it does.
-  const std::size_t count =
-      batches_->begin(unconfirmed_moves_ != 0 ? std::min<std::uint64_t>(wanted, 1) : wanted, now_);
-  if (count == 0) return;
-  Client& to = client(End::destination);
-  for (std::size_t i = 0; i < count; ++i) {
-    const auto sent = publish(batches_->at(i));
-    if (sent && !is_held_up(&to)) continue;
-    return to.reopen_channel(
-        [this, end = sent ? End::destination : End::source,
-         why = sent ? to.too_large() : sent.error().text] { halve_batch(end, why); });
-  }
-  host_.attach_deliveries(batches_->at(0).tag, batches_->at(count - 1).tag);
-  to.call<amqp::TxCommitOk>(
-      amqp::TxCommit{}, [this](const amqp::TxCommitOk&) { on_committed(); },
-      [this](std::uint16_t, const std::string& why) { halve_batch(End::destination, why); });
+  commit(withholds ? *left_ - std::min<std::uint64_t>(*left_, prefetch_) : batches_->size());
 }
 
-void Shovel::halve_batch(End end, const std::string& why) {
-  if (batches_->committing() == 1) return fail(end, why);
-  select_transactions([this] { batches_->on_refused(now_); });
+void Shovel::on_moves_in_doubt(std::size_t count) {
+  if (left_) *left_ -= std::min<std::uint64_t>(*left_, count);
 }
 
-void Shovel::on_committed() {
-  switch (host_.move_outcome()) {
-    case MoveOutcome::moved: break;
-    case MoveOutcome::unknown: batches_->note_doubt(); [[fallthrough]];
-    case MoveOutcome::refused: status_.refused += batches_->on_refused(now_) ? 1 : 0; return;
-    case MoveOutcome::not_held:
-      unconfirmed_moves_ += batches_->in_doubt();
-      if (left_) *left_ -= std::min<std::uint64_t>(*left_, batches_->in_doubt());
-      leave();
-      return start(now_);
-    case MoveOutcome::not_atomic:
-      return client(End::destination).reopen_channel([this] { switch_to_confirms(); });
-  }
-  unconfirmed_moves_ = 0;  // A target gets the commits of one queue in their order.
-  status_.forwarded += batches_->on_moved(now_);
-  unsettled_.settle(published_ - batches_->size(), true, true);
-  acknowledge(std::numeric_limits<std::size_t>::max());
-}
-
-/// The shovel keeps its deliveries, because a return would count against their delivery limit.
-void Shovel::switch_to_confirms() {
-  select_confirms([this] {
-    const MoveBatches waiting = *std::exchange(batches_, std::nullopt);
-    unsettled_ = {};
-    published_ = 0;
-    // The consumer has been cancelled if all messages are here, but a refused one must come again.
-    if (left_ == waiting.size()) {
-      if (client(End::source).calling()) return fail(End::source, "it has not answered in time");
-      source_awaits_acks_ = true;
-      begin_consuming(consumer(), {});
-    }
-    for (std::size_t i = 0; i < waiting.size() && phase_ == Phase::running; ++i)
-      on_delivery(waiting.at(i));
-  });
+/// The consumer has been cancelled if all messages are here, but a refused one must come again.
+void Shovel::on_switch_to_confirms(std::size_t count) {
+  if (left_ != count) return;
+  if (client(End::source).calling()) return fail(End::source, "it has not answered in time");
+  source_awaits_acks_ = true;
+  begin_consuming(consumer(), {});
 }
 
 /// Requeues refused messages after a pause. Otherwise a full destination would make the same
@@ -223,7 +175,7 @@ void Shovel::return_refused() {
   if (unsettled_.refused() == 0 || now_ - returned_at_ < kRefusedPause) return;
   if (stream_) return read_refused_again();
   returned_at_ = now_;
-  status_.refused += requeue_refused();
+  refused_ += requeue_refused();
   // The acknowledgement of a later delivery would include these.
   for (const std::uint64_t tag : surplus_) client(End::source).requeue(tag);
   surplus_.clear();
@@ -233,7 +185,7 @@ void Shovel::return_refused() {
 void Shovel::read_refused_again() {
   if (unsettled_.sent() != 0) return;
   returned_at_ = now_;
-  status_.refused += unsettled_.refused();
+  refused_ += unsettled_.refused();
   acknowledge(std::numeric_limits<std::size_t>::max());
   for (const std::uint64_t tag : unsettled_.take_each_accepted()) {
     stream_->on_overtaken(tag);

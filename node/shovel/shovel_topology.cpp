@@ -48,20 +48,6 @@ void Shovel::prepare_destination() {
                [this](std::uint32_t) { prepare_source(); });
 }
 
-void Shovel::select_mode(std::function<void()> done) {
-  if (speaks_amqp10(End::destination) || definition_.ack_mode != AckMode::on_confirm) return done();
-  if (speaks_amqp10(End::source) || !host_.can_commit_moves(queue_))
-    return select_confirms(std::move(done));
-  batches_.emplace();
-  select_transactions(std::move(done));
-}
-
-void Shovel::select_transactions(std::function<void()> done) {
-  client(End::destination)
-      .call<amqp::TxSelectOk>(amqp::TxSelect{},
-                              [done = std::move(done)](const amqp::TxSelectOk&) { done(); });
-}
-
 void Shovel::prepare_source() {
   const Source& from = definition_.source;
   if (from.address) return consume({}, 0);
@@ -129,10 +115,13 @@ void Shovel::consume(std::string queue, std::uint32_t messages) {
     delivered_at_ = now_;
     enter(Status::State::running, {});
   };
-  select_mode([this, run] {
+  const auto subscribe = [this, run] {
     if (definition_.source.address) return amqp10_end(End::source)->attach(prefetch_, run);
     begin_consuming(consumer(), run);
-  });
+  };
+  if (speaks_amqp10(End::destination) || definition_.ack_mode != AckMode::on_confirm)
+    return subscribe();
+  select_mode({Move::By::shovel, queue_, definition_.destination.queue}, subscribe);
 }
 
 }  // namespace warren::shovel

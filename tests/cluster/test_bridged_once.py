@@ -11,6 +11,7 @@ from test_shovels import runner
 from test_standby import caught_up, follow, standby
 
 STREAM = {"x-queue-type": "stream"}
+OWN_ADDRESS = "amqp://guest:guest@127.0.0.1"  # A link treats its own node like another broker.
 FROM_STREAM = {"src-uri": "amqp://", "src-queue": "events", "src-consumer-args": {"x-stream-offset": "first"},
                "dest-uri": "amqp://", "dest-queue": "work", "src-prefetch-count": 50, "reconnect-delay": 1}
 
@@ -203,13 +204,13 @@ def test_a_shovelled_message_with_cc_arrives_once_if_its_other_queue_never_takes
     eq(bed.drain("n1", "copies"), numbers(1))
 
 
-def federate(bed, *queues):
+def federate(bed, *queues, **keys):
     """Federates the exchange `down` with the exchange `up` of the same virtual host."""
     channel = wire(bed, "n1")
     channel.exchange("down", "fanout", durable=True)
     for queue in queues:
         channel.bind(queue, "down")
-    upstream = {"uri": "amqp://", "exchange": "up", "queue-type": "quorum"}
+    upstream = {"uri": "amqp://", "exchange": "up", "queue-type": "quorum", **keys}
     bed.ctl("n1", "set_parameter", "federation-upstream", "u", json.dumps(upstream))
     bed.ctl("n1", "set_policy", "p", "^down$", '{"federation-upstream": "u"}')
     until(lambda: [row["status"] for row in bed.rows("n1", "federation_status")] == ["running"], "the link")
@@ -217,10 +218,10 @@ def federate(bed, *queues):
 
 @case(env=PLUGINS, weight=10, oracle=False)
 def test_a_federated_message_arrives_once_in_a_queue_that_loses_its_answer(bed):
-    """The queue's only node stores messages that it cannot confirm, and is then away."""
+    """The queue's only node stores the messages that reach it before TCP stalls, and cannot confirm them."""
     count = 20
     declare(bed, "n1", "healthy")
-    federate(bed, "healthy")
+    federate(bed, "healthy", uri=OWN_ADDRESS)
     here = bed.rows("n1", "federation_status")[0]["node"].partition("@")[2]
     away = next(host.name for host in bed if host.name != here)
     channel = declare(bed, away, "away", ONE_COPY)
@@ -231,7 +232,6 @@ def test_a_federated_message_arrives_once_in_a_queue_that_loses_its_answer(bed):
     bed.cut(away, one_way=True)
     for body in numbers(count):
         publisher.publish("up", "", body, {"delivery_mode": 2})
-    until(lambda: ready(channel, "away"), "the first message", pause=0.001)
 
     def link():
         return ask(bed, here, "GET", "federation-links").json[0]
@@ -243,11 +243,40 @@ def test_a_federated_message_arrives_once_in_a_queue_that_loses_its_answer(bed):
         each_once(bed.drain(here, queue), numbers(count), queue)
 
 
-@case(1, env=PLUGINS, weight=6, oracle=False)
-def test_a_restarted_federation_link_repeats_nothing(bed):
+@case(env=PLUGINS, weight=8, oracle=False, table={"exchange": False, "queue": True})
+def test_a_link_within_the_cluster_forwards_once_through_the_death_of_its_node(bed, of_queue):
+    count = 1_000
+    declare(bed, "n2", "work")
+    declare(bed, "n1", "source")
+    federate(bed, "work", queue="source", **{"resource-cleanup-mode": "never", "prefetch-count": 100})
+    victim = "n2" if of_queue else bed.rows("n1", "federation_status")[0]["node"].partition("@")[2]
+    survivor = next(host.name for host in bed if host.name != victim)
+    bed.ctl("n1", "clear_policy", "p")
+    until(lambda: not any(column(bed, "n1", "consumers").values()), "the link has ended")
+    fill(bed, "n1", "source", count, exchange="" if of_queue else "up")
+    bed.await_copies("n1")
+    consumer, watcher = wire(bed, survivor), wire(bed, survivor)
+    consumer.consume("work")
+    bed.delay(30)
+    bed.ctl("n1", "set_policy", "p", "^work$" if of_queue else "^down$", '{"federation-upstream": "u"}')
+    if of_queue:
+        until(lambda: ready(watcher, "source") < count, "the link consumes", pause=0.001)
+    got = set() if of_queue else {consumer.delivery().body}
+    time.sleep(0.05)  # Some messages are then stored, and not acknowledged.
+    bed[victim].kill()
+    bed.heal()
+    while len(got) < count:
+        got.add(consumer.delivery().body)
+    until(lambda: {name for name, length in column(bed, survivor, "messages").items() if length} == {"work"},
+          "an empty upstream", last=lambda: column(bed, survivor, "messages"))
+    eq(column(bed, survivor, "messages")["work"], count)
+
+
+@case(1, env=PLUGINS, weight=6, oracle=False, table={"commits": "amqp://", "confirms": OWN_ADDRESS})
+def test_a_restarted_federation_link_repeats_nothing(bed, uri):
     count = 5_000
     watcher = declare(bed, "n1", "work")
-    federate(bed, "work")
+    federate(bed, "work", uri=uri)
     (link,) = ask(bed, "n1", "GET", "federation-links").json
     restart = f"federation-links/vhost/%2F/{link['id']}/{link['node']}/restart"
     publisher = wire(bed, "n1")

@@ -21,6 +21,10 @@ class Site:
         self.ch = env.ch(vhost=self.vhost)
         self.ch.confirm()
 
+    def address(self):
+        """A URI with a host, which makes a link treat this site like another broker."""
+        return f"amqp://{self.env.user(vhost=self.vhost)}:pw@127.0.0.1:{self.env.node.port}/{self.vhost}"
+
     def put(self, name, value, component="federation-upstream", **login):
         path = f"/api/parameters/{component}/{self.vhost}/{name}"
         return self.env.http("PUT", path, {"value": value}, **login)
@@ -431,14 +435,17 @@ def test_status_restart_and_events(env):
 
 @case(**OURS)
 def test_a_renamed_upstream_keeps_the_waiting_messages(env):
-    up, down = linked_pair(env)
+    up, down = Site(env), Site(env)
+    down.subscribe()
     down.ch.declare("full", {"x-max-length": 0, "x-overflow": "reject-publish"})
-    down.ch.unbind("q", "fed", "a.*")
     down.ch.bind("full", "fed", "b")
+    address = up.address()
+    down.upstream("u", address)
+    down.federate()
     up.wait_bound("b")
     up.publish("b", "waits")
     down.federate(definition={"federation-upstream": "u"})
-    down.upstream("renamed", up.uri)
+    down.upstream("renamed", address)
     down.federate(definition={"federation-upstream": "renamed"})
     down.wait_for("running", "renamed")
     down.ch.bind("q", "fed", "b")

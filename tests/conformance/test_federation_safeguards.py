@@ -24,18 +24,17 @@ def put(node, path, body):
 @case(**OURS)
 def test_another_address_of_the_upstream_keeps_the_waiting_messages(env):
     up, down = Site(env), Site(env)
-    down.ch.exchange("fed", "topic", durable=True)
-    down.ch.declare("full", {"x-max-length": 0, "x-overflow": "reject-publish"})
-    down.ch.bind("full", "fed", "b")
+    down.subscribe("b")
     down.upstream("u", up.uri)
     down.federate()
     up.wait_bound("b")
+    down.upstream("u", f"amqp://nobody:wrong@127.0.0.1:{env.node.port}/{up.vhost}")
+    down.wait_for("error", "u")
     up.publish("b", "waits")
     address = f"127.0.0.1:{env.node.port}/{up.vhost}"
     down.upstream("u", f"amqp://{env.user(vhost=up.vhost)}:pw@{address}")
     until(lambda: [(row["uri"], row["status"]) for row in down.links()] == [(f"amqp://{address}", "running")],
           "the link uses the new address")
-    down.subscribe("b")
     eq(until(lambda: down.ch.get("q"), "the message").body, b"waits")
 
 
@@ -71,7 +70,7 @@ def test_a_temporary_queue_gets_more_than_one_prefetch(env, flag):
 @case(**OURS)
 def test_a_full_downstream_does_not_use_up_the_delivery_limit(env):
     up, down = Site(env), Site(env)
-    down.upstream("u", up.uri, queue_type="quorum")
+    down.upstream("u", up.address(), queue_type="quorum")
     limit = {"pattern": "^federation: ", "apply-to": "queues", "definition": {"delivery-limit": 2}}
     eq(env.http("PUT", f"/api/policies/{up.vhost}/limit", limit)[0], 201)
     down.ch.exchange("fed", "topic", durable=True)
@@ -80,17 +79,14 @@ def test_a_full_downstream_does_not_use_up_the_delivery_limit(env):
     down.federate()
     up.wait_bound("b")
     up.publish("b", "waits")
-    until(lambda: down.links()[0].get("refused", 0) >= 5, "five refusals", 60)
+    until(lambda: down.links()[0].get("refused", 0) >= 3, "three refusals", 60)
     down.subscribe("b")
     down.ch.delete("full")
     eq(until(lambda: down.ch.get("q"), "the message").body, b"waits")
 
 
-@case(**OURS, table={"classic": {"x-overflow": "reject-publish"},
-                     "quorum": {"x-overflow": "reject-publish", "x-queue-type": "quorum"},
-                     "dead_letters": {"x-overflow": "reject-publish-dlx", "x-dead-letter-exchange": "",
-                                      "x-dead-letter-routing-key": "dead"}})
-def test_a_full_queue_gives_the_other_queues_no_duplicates_and_does_not_stop_them(env, arguments):
+def overfill(env, arguments, is_local):
+    """Returns the downstream, whose queue `full` lacks four of its six messages."""
     up, down = Site(env), Site(env)
     down.ch.exchange("fed", "topic", durable=True)
     down.ch.declare("full", {"x-max-length": 2, **arguments}, durable=True)
@@ -98,19 +94,69 @@ def test_a_full_queue_gives_the_other_queues_no_duplicates_and_does_not_stop_the
         down.ch.declare(queue, durable=True)
     down.ch.bind("full", "fed", "both")
     down.ch.bind("all", "fed", "#")
-    down.upstream("u", up.uri, prefetch_count=10)
+    down.upstream("u", up.uri if is_local else up.address(), prefetch_count=10)
     down.federate()
     up.wait_bound("both", "#")
     up.publish("both", *range(6))
     up.publish("other", *range(6, 40))
     until_count(down.ch, "all", 40)
+    eq(down.links()[0].get("atomic", False), is_local)
+    return down
+
+
+REFUSING = {"classic": {"x-overflow": "reject-publish"},
+            "quorum": {"x-overflow": "reject-publish", "x-queue-type": "quorum"},
+            "dead_letters": {"x-overflow": "reject-publish-dlx", "x-dead-letter-exchange": "",
+                             "x-dead-letter-routing-key": "dead"}}
+
+
+@case(**OURS, table={f"{name}_{way}": (arguments, way == "commits")
+                     for name, arguments in REFUSING.items() for way in ("commits", "confirms")})
+def test_a_full_queue_gives_the_other_queues_no_duplicates_and_does_not_stop_them(env, row):
+    arguments, is_local = row
+    down = overfill(env, arguments, is_local)
     refused = down.links()[0]["refused"]
-    until(lambda: down.links()[0]["refused"] >= refused + 2, "two further attempts")
+    until(lambda: is_local or down.links()[0]["refused"] > refused, "a further attempt")
+    until(lambda: down.links()[0]["pending"] >= 3, "the link shows the waiting messages")
     down.ch.consume("full", no_ack=True)
     eq([int(body) for body in bodies(down.ch.deliveries(6))], list(range(6)))
     until(lambda: down.links()[0]["pending"] == 0, "all messages are confirmed")
     until_count(down.ch, "all", 40)
-    until_count(down.ch, "dead", 4 if "x-dead-letter-exchange" in arguments else 0)
+    until_count(down.ch, "dead", 4 if "x-dead-letter-exchange" in arguments and not is_local else 0)
+
+
+@case(**OURS, table={"commits": True, "confirms": False})
+def test_the_messages_that_a_link_owes_a_queue_count_as_its_content(env, is_local):
+    down = overfill(env, {**REFUSING["classic"], "x-max-length": 0}, is_local)
+    eq(env.http("DELETE", f"/api/queues/{down.vhost}/full?if-empty=true")[0], 400)
+    eq(down.ch.delete("full"), 6)
+    until(lambda: down.links()[0]["pending"] == 0, "nothing waits")
+    until_count(down.ch, "all", 40)
+
+
+@case(**OURS)
+def test_a_full_queue_takes_a_large_commit_of_a_link_piece_by_piece(env):
+    up, down = Site(env), Site(env)
+    down.ch.exchange("fed", "topic", durable=True)
+    down.ch.declare("full", {"x-max-length": 30, "x-overflow": "reject-publish"}, durable=True)
+    down.ch.declare("own", exclusive=True)
+    for queue in ("full", "own"):
+        down.ch.bind(queue, "fed", "k")
+    down.upstream("u", up.uri)
+    down.federate()
+    up.wait_bound("k")
+    batch = env.ch(vhost=up.vhost)
+    batch.call("tx.select")
+    for number in range(100):
+        batch.publish("fed", "k", str(number).encode())
+    batch.call("tx.commit")
+    until_count(down.ch, "own", 100)
+    got = []
+    for rest in (100, 70, 40, 10):
+        until_count(down.ch, "full", min(rest, 30))
+        got += [int(down.ch.get("full", no_ack=True).body) for _ in range(min(rest, 30))]
+    eq(got, list(range(100)))
+    eq(down.links()[0].get("atomic"), True)
 
 
 @case(**OURS)

@@ -72,8 +72,7 @@ std::vector<std::string> debt_notes(const AdminCall& call, metadata::QueueUid ui
   const broker::Outbox* const outbox = queue ? broker::outbox_of(*queue) : nullptr;
   if (outbox == nullptr) return {};
   std::map<broker::TransferKind, std::vector<std::string_view>> ways;
-  for (const broker::WayRow& way : broker::kTransferWays)
-    if (way.kind) ways[*way.kind].push_back(way.plural);
+  for (const broker::WayRow& way : broker::kTransferWays) ways[way.kind].push_back(way.plural);
   std::vector<std::string> notes;
   for (const auto& [kind, names] : ways)
     for (const auto& [target, count] : outbox->debts(kind))

@@ -46,7 +46,7 @@ bool has_uncopied_transfers(const broker::Broker& broker) {
   return std::ranges::any_of(broker.queues().served(), [](const auto& entry) {
     const broker::QueueStats stats = entry.second->stats();
     return std::ranges::any_of(broker::kTransferWays, [&stats](const broker::WayRow& way) {
-      if (!way.kind || broker::is_copied_in_transit(*way.kind)) return false;
+      if (broker::is_copied_in_transit(way.kind)) return false;
       return (way.kind == broker::TransferKind::parcel ? stats.parcel_bytes : stats.unacked) != 0;
     });
   });

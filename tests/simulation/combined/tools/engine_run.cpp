@@ -38,7 +38,9 @@ struct EngineRun::LocalEnd final : broker::SessionDriver {
 };
 
 EngineRun::EngineRun(whole_nodes::App& app, std::function<void()> wake)
-    : app_(app), wake_(std::move(wake)) {}
+    : app_(app), wake_(std::move(wake)), moves_(app.broker(), [this](shovel::End end) {
+        return session_of(end) != nullptr ? session_of(end)->transaction_of(1) : nullptr;
+      }) {}
 
 EngineRun::~EngineRun() = default;
 
@@ -46,6 +48,7 @@ void EngineRun::tick() {
   for (const auto& end : ends_)
     if (end) end->session->tick();
   engine().on_tick(app_.steady_ms());
+  moves_.tick(engine());
 }
 
 void EngineRun::carry_bytes() {

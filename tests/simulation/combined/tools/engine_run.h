@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "node/bridges/local_moves.h"
 #include "node/clients/link_publishes.h"
 #include "node/clients/protocol.h"
 #include "node/shovel/engine.h"
@@ -40,6 +41,7 @@ class EngineRun {
 
   whole_nodes::App& app_;
   const std::function<void()> wake_;
+  server::LocalMoves moves_;
 
  private:
   struct LocalEnd;
@@ -56,7 +58,7 @@ class EngineRun {
 std::unique_ptr<EngineRun> make_shovel_run(whole_nodes::App& app,
                                            const metadata::ParameterDef& parameter,
                                            std::function<void()> wake);
-/// The link federates the exchange that has the name of the upstream.
+/// The link federates the exchange or the queue that has the name of the upstream.
 std::unique_ptr<EngineRun> make_link_run(whole_nodes::App& app,
                                          const metadata::ParameterDef& upstream, History& history,
                                          std::function<void()> wake);

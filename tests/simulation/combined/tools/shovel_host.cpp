@@ -4,21 +4,12 @@
 
 #include "base/json_text.h"
 #include "node/bridges/place_record.h"
-#include "node/clients/transaction_commit.h"
 #include "node/shovel/shovel.h"
 #include "tests/simulation/combined/tools/engine_run.h"
 #include "tests/simulation/combined/tools/tools.h"
 
 namespace warren::simulation::combined {
 namespace {
-
-shovel::MoveOutcome outcome_for_shovel(broker::TransactionCommit::Outcome outcome) {
-  using enum broker::TransactionCommit::Outcome;
-  if (outcome == done) return shovel::MoveOutcome::moved;
-  if (outcome == unknown || outcome == deleted) return shovel::MoveOutcome::unknown;
-  if (outcome == not_held) return shovel::MoveOutcome::not_held;
-  return outcome == not_atomic ? shovel::MoveOutcome::not_atomic : shovel::MoveOutcome::refused;
-}
 
 /// As server::ShovelRun.
 class SimulatedShovel final : public EngineRun, private shovel::ShovelHost {
@@ -35,7 +26,6 @@ class SimulatedShovel final : public EngineRun, private shovel::ShovelHost {
   void tick() override {
     EngineRun::tick();
     store_place(false);
-    look_at_unconfirmed_moves();
   }
 
   void restart() override {
@@ -62,18 +52,6 @@ class SimulatedShovel final : public EngineRun, private shovel::ShovelHost {
     return app_.broker().catalogue().find_queue("/", name);
   }
 
-  void look_at_unconfirmed_moves() {
-    if (!shovel_.has_unconfirmed_moves() || *looks_at_source_) return;
-    const auto source = app_.broker().endpoint("/", shovel_.source_queue());
-    if (!source) return;
-    *looks_at_source_ = true;
-    source->ask_stats([this, alive = std::weak_ptr(looks_at_source_)](const auto& stats) {
-      if (alive.expired()) return;
-      *looks_at_source_ = false;
-      if (stats.error == broker::QueueError::none) shovel_.note_unacknowledged(stats.value.unacked);
-    });
-  }
-
   shovel::Engine& engine() override { return shovel_; }
   void connect(shovel::End end, const shovel::Uri&) override { open(end); }
   void disconnect(shovel::End end) override { close(end); }
@@ -88,24 +66,7 @@ class SimulatedShovel final : public EngineRun, private shovel::ShovelHost {
   }
   std::int64_t wall_s() const override { return app_.wall_ms() / 1'000; }
 
-  bool can_commit_moves(const std::string& queue) const override {
-    const auto* source = find_queue(queue);
-    const auto* target = find_queue(shovel_.definition().destination.queue.value_or(""));
-    return source != nullptr && broker::AtomicCommit::takes_part(*source) && target != nullptr &&
-           broker::AtomicCommit::can_receive(app_.broker().queues(), *target);
-  }
-  void attach_deliveries(std::uint64_t first, std::uint64_t last) override {
-    const auto transaction = [this](shovel::End end) {
-      return session_of(end) != nullptr ? session_of(end)->transaction_of(1) : nullptr;
-    };
-    outcome_ = std::make_shared<shovel::MoveOutcome>(shovel::MoveOutcome::not_held);
-    broker::TransactionCommit* commit = transaction(shovel::End::destination);
-    if (commit == nullptr) return;
-    const broker::TransactionCommit* consumer = transaction(shovel::End::source);
-    commit->attach(consumer != nullptr ? *consumer : *commit, first, last,
-                   [to = outcome_](auto outcome) { *to = outcome_for_shovel(outcome); });
-  }
-  shovel::MoveOutcome move_outcome() const override { return *outcome_; }
+  shovel::MoveHost* moves() override { return &moves_; }
   std::optional<bool> is_stream(const std::string& queue) const override {
     const auto* def = find_queue(queue);
     return def != nullptr ? std::optional(def->type == metadata::QueueType::stream) : std::nullopt;
@@ -119,8 +80,6 @@ class SimulatedShovel final : public EngineRun, private shovel::ShovelHost {
     place_.note_offset(destination_publishes(), offset, shovel_.stream_place());
   }
 
-  std::shared_ptr<shovel::MoveOutcome> outcome_;
-  const std::shared_ptr<bool> looks_at_source_{std::make_shared<bool>()};
   bool is_draining_{false}, has_drained_{false};
   server::PlaceRecord place_;
   shovel::Shovel shovel_;
