@@ -62,8 +62,8 @@ TEST_F(LawTest, AStoredValueChangesOnlyByAWriteOrAClearing) {
   EXPECT_EQ(broken(), "last-value-is-kept");
 }
 
-TEST_F(LawTest, AFederatedMessageArrivesAgainOnlyIfItsLinkWasInterrupted) {
-  queue().is_federated = true;
+TEST_F(LawTest, AFederatedMessageArrivesAgainOnlyIfItsLinkToAnotherBrokerWasInterrupted) {
+  queue().is_federated = queue().has_foreign_upstream = true;
   history.link_starts = {kSecond};
   publish(5);
   deliver(0, 6);
@@ -71,6 +71,8 @@ TEST_F(LawTest, AFederatedMessageArrivesAgainOnlyIfItsLinkWasInterrupted) {
   EXPECT_EQ(broken(), "transfer-is-stored-once");
   history.link_starts.push_back(8 * kSecond);
   EXPECT_EQ(broken(), "");
+  queue().has_foreign_upstream = false;
+  EXPECT_EQ(broken(), "transfer-is-stored-once");
 }
 
 TEST_F(LawTest, EachPublishThatALimitShedsBecomesADeadLetter) {

@@ -68,6 +68,7 @@ class OperatedFlowDraw {
       case Act::waiting_quota: return add_waiting_quota();
       case Act::full_sibling: return make_sibling_full();
       case Act::restart_link: return flow().chores.push_back(Chore::restart_link);
+      case Act::queue_link: return replace_shovel_by_link();
       case Act::delete_vhost: return move_to_own_vhost();
       case Act::delete_super_stream: return make_super_stream();
       case Act::delete_mqtt_session: return make_mqtt_session(Discard::mqtt_session);
@@ -120,6 +121,13 @@ class OperatedFlowDraw {
     flow().entry = Flow::Entry::federation_link;
     target().keys = source().keys;
     queue(source()).is_federated = queue(target()).is_federated = true;
+    queue(source()).has_foreign_upstream = queue(target()).has_foreign_upstream =
+        prng_.chance(1, 3);
+  }
+
+  void replace_shovel_by_link() {
+    queue(target()).is_federated = true;
+    add_fault(Fault::Kind::crash);
   }
 
   /// Only a classic queue knows `reject-publish-dlx`.
@@ -301,6 +309,7 @@ class OperatedFlowDraw {
   /// The backlog must pass through that queue in the finish, so it is kept small.
   void make_sibling_full() {
     queue(delay_workers(source())).limit = Queue::Limit::refusal;
+    if (prng_.chance(1, 2)) add_fault(Fault::Kind::crash);
     flow().publishers.front().burst = 0;
     flow().publishers.front().longest_gap = 2 * kSecond;
   }

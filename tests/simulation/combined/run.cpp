@@ -192,8 +192,9 @@ class Run {
   void add_links() {
     for (const Flow& flow : plan_.flows) {
       if (flow.entry != Flow::Entry::federation_link) continue;
+      const bool is_foreign = plan_.queues[flow.queues.front().id].has_foreign_upstream;
       admin_.apply("liveness", site_.machine(0),
-                   upstream_command(flow, pick(world_.prng, {10, 1'000})));
+                   upstream_command(flow, pick(world_.prng, {10, 1'000}), is_foreign));
       const auto lacks_binding = [&flow](const Machine& machine) {
         return machine.app() != nullptr && machine.app()
                                                ->broker()
@@ -208,11 +209,13 @@ class Run {
   }
 
   void add_shovels() {
-    for (const Queue& queue : plan_.queues)
-      if (queue.shovelled_to)
-        admin_.apply("liveness", site_.machine(0),
-                     shovel_command(queue, plan_.queues[*queue.shovelled_to],
-                                    pick(world_.prng, {1, 10, 1'000})));
+    for (const Queue& queue : plan_.queues) {
+      if (!queue.shovelled_to) continue;
+      const Queue& target = plan_.queues[*queue.shovelled_to];
+      const auto command = target.is_federated ? queue_link_command : shovel_command;
+      admin_.apply("liveness", site_.machine(0),
+                   command(queue, target, pick(world_.prng, {1, 10, 1'000})));
+    }
   }
 
   void await_clients(const auto& clients) {

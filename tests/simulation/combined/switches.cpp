@@ -84,6 +84,8 @@ constexpr auto kSwitchTable = std::to_array<Switch>({
     {Way::federation, Act::none},
     {Way::federation, Act::full_sibling},
     {Way::federation, Act::restart_link},
+    {Way::federation, Act::delete_empty_target},
+    {Way::shovel, Act::queue_link},
     {Way::publish, Act::waiting_quota},
     {Way::publish, Act::delete_vhost},
     {Way::rejection, Act::delete_vhost},
@@ -131,6 +133,7 @@ std::string Switch::name() const {
                              "waiting_quota",
                              "full_sibling",
                              "restart_link",
+                             "queue_link",
                              "delete_vhost",
                              "delete_super_stream",
                              "delete_mqtt_session",
@@ -143,6 +146,7 @@ std::string Switch::name() const {
 std::optional<broker::TransferWay> Switch::transfer_way() const {
   using broker::TransferWay;
   if (act == Act::send_back) return TransferWay::sending_back;
+  if (act == Act::queue_link) return TransferWay::federation;
   switch (way) {
     case Way::rejection:
     case Way::expiry: return TransferWay::dead_letter;

@@ -59,6 +59,7 @@ enum class Act : std::uint8_t {
   waiting_quota,
   full_sibling,
   restart_link,
+  queue_link,
   delete_vhost,
   delete_super_stream,
   delete_mqtt_session,

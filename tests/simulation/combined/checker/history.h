@@ -81,8 +81,9 @@ struct Queue {
   std::optional<QueueId> shovelled_to{};
   std::optional<QueueId> moved_to{};  ///< The operator moves its messages, and allows no drops.
   std::string vhost{"/"};
-  bool is_federated{false};   ///< A federation link brings its messages.
-  bool sheds_refused{false};  ///< The publishes that its limit refuses become dead letters.
+  bool is_federated{false};          ///< A federation link brings its messages.
+  bool has_foreign_upstream{false};  ///< That link uses confirms, as between two brokers.
+  bool sheds_refused{false};         ///< The publishes that its limit refuses become dead letters.
 };
 
 /// The limits that a policy or a version of the arguments gives to a queue. 0 means no limit.

@@ -82,6 +82,9 @@ Micros entered_at(const Evidence& evidence, const Places& places, QueueId queue,
 Reason lost_on_its_way(const Evidence& evidence, const Places& places, MessageId id) {
   if (const Reason reason = reason_for_loss(evidence, places.front(), id)) return reason;
   if (!evidence.history.is_operated) return nullptr;
+  if (evidence.history.queues[places.front()].is_federated &&
+      evidence.may_be_absent(places.front(), {evidence.history.messages[id].sent_at(), kNever}))
+    return "without a binding when its federation link forwarded it";
   for (const QueueId queue : places)
     if (const auto source = evidence.dead_letter_source(queue))
       for (const Death& death : deaths_in(evidence, *source, id))
@@ -209,7 +212,7 @@ Reason reason_to_go_on(const Evidence& evidence, const Places& places, const Del
     if (evidence.may_be_absent(delivery.queue, {delivery.at, time}))
       return "its target was declared anew";
   if (const Span since{history.messages[delivery.message].sent_at(), time};
-      history.queues[delivery.queue].is_federated &&
+      history.queues[delivery.queue].has_foreign_upstream &&
       (!evidence.is_calm(since) || std::ranges::any_of(history.link_starts, [since](Micros at) {
         return since.contains({at, at});
       })))

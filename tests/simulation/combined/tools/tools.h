@@ -35,8 +35,10 @@ std::vector<metadata::Command> vhost_commands(const std::string& vhost);
 /// Runs the shovels and federation links of the catalogue while the node leads the metadata.
 std::unique_ptr<whole_nodes::AppService> make_bridge_service(whole_nodes::App& app,
                                                              History& history);
-/// Defines the link from the flow's entry to its exchange.
-metadata::Command upstream_command(const Flow& flow, int prefetch);
+/// Defines the link from the flow's entry to its exchange. If it `is_foreign`, it makes no commits.
+metadata::Command upstream_command(const Flow& flow, int prefetch, bool is_foreign);
+/// Defines a link that always has demand.
+metadata::Command queue_link_command(const Queue& source, const Queue& target, int prefetch);
 /// Defines a shovel within the cluster.
 metadata::Command shovel_command(const Queue& source, const Queue& target, int prefetch);
 metadata::Command shovel_deletion(const Queue& source);
