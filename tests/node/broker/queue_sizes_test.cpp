@@ -16,9 +16,10 @@ class QueueSizesTest : public BrokerTest {
     for (metadata::QueueUid after = 0; sizes.recount_some(after);) ++recount_steps_;
     return sizes.counts_of("/");
   }
+  /// It does not sync, because the fixture's sync touches every queue.
   void await_measurement() {
-    advance(1'000);
-    sync();
+    env_.clock.advance(1'000);
+    turn();
   }
 
   int recount_steps_{0};
