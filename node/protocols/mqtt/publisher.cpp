@@ -329,6 +329,7 @@ void MqttPublisher::write_staged(bool closing) {
 
 void MqttPublisher::receive_once(const mqtt::Publish& publish, std::uint64_t answer_number) {
   auto message = encoder_.stored(context_.options.exchange, publish, context_.broker().wall_ms());
+  message.is_resent = publish.dup;
   const std::size_t cost = storing_cost(message);
   storing_bytes_ += cost;
   context_.caller.count(&MessageCounts::publish);

@@ -27,6 +27,18 @@ std::string with_packet_id(std::string prefix, std::uint16_t packet_id) {
   return prefix;
 }
 
+/// The list ends the value.
+void write_awaited_queues(ByteWriter& out, const AwaitedQueues& awaited) {
+  for (const std::uint64_t queue : awaited) out.u64(queue);
+}
+
+AwaitedQueues read_awaited_queues(ByteReader& in) {
+  AwaitedQueues awaited;
+  while (in.ok() && !in.at_end()) awaited.push_back(in.u64());
+  if (!std::ranges::is_sorted(awaited)) in.fail();
+  return awaited;
+}
+
 /// Reads a message record, and fails the reader unless it is one.
 std::string read_record(ByteReader& in) {
   const std::string_view record = in.str32();
@@ -129,6 +141,7 @@ std::string encode(const OutboxRecord& outgoing) {
   out.u8(kEntryVersion);
   out.str32(outgoing.packet_key);
   out.str32(outgoing.record);
+  write_awaited_queues(out, outgoing.awaited);
   return value;
 }
 
@@ -138,6 +151,7 @@ std::optional<OutboxRecord> decode_outbox(std::string_view value) {
   OutboxRecord outgoing;
   outgoing.packet_key = in.str32();
   outgoing.record = read_record(in);
+  outgoing.awaited = read_awaited_queues(in);
   return in.ok() ? std::optional(std::move(outgoing)) : std::nullopt;
 }
 
@@ -159,6 +173,7 @@ std::string encode(const Refusal& refusal) {
   out.u64(refusal.source.timestamp_ms);
   out.u32(refusal.checksum);
   if (refusal.details_checksum) out.u32(*refusal.details_checksum);
+  write_awaited_queues(out, refusal.awaited);
   return value;
 }
 
@@ -167,7 +182,8 @@ std::optional<Refusal> decode_refusal(std::string_view value) {
   if (in.u8() != kEntryVersion) return std::nullopt;  // A key in the outbox begins with kOutbox.
   Refusal refusal{{in.u64(), in.u64(), in.u64()}, in.u32()};
   if (!in.at_end()) refusal.details_checksum = in.u32();
-  return in.ok() ? std::optional(refusal) : std::nullopt;
+  refusal.awaited = read_awaited_queues(in);
+  return in.ok() ? std::optional(std::move(refusal)) : std::nullopt;
 }
 
 std::string encode(const Released& delivery) {

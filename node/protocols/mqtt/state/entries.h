@@ -60,10 +60,16 @@ struct SessionRecord {
   bool has_lost_queue{false};  ///< and its client has not been told yet
 };
 
+/// The queues that still lack a message which others have taken, or none if it goes to all its
+/// queues. They are the sorted hashes of their names, because a restore changes the uids. The list
+/// needs the feature flag lasting_transfers.
+using AwaitedQueues = std::vector<std::uint64_t>;
+
 /// The value of an entry in the outbox.
 struct OutboxRecord {
   std::string record;        ///< with its MessageSource
   std::string packet_key{};  ///< the received_key of a QoS 2 message, which has the same revision
+  AwaitedQueues awaited{};
 };
 
 /// The value of a received packet id whose message a queue has refused. If the client sends that
@@ -74,6 +80,7 @@ struct Refusal {
   /// The checksum of its exact topic and MQTT properties. Earlier releases neither write nor read
   /// it.
   std::optional<std::uint32_t> details_checksum{};
+  AwaitedQueues awaited{};
 };
 Refusal refusal_of(MessageView message);
 /// Whether the client has sent the refused message again, and not another one with the same id.

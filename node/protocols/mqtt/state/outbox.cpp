@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/plumbing/hashes.h"
 #include "node/broker/broker.h"
 #include "node/broker/message_stamps.h"
 #include "node/broker/routing/mqtt_bindings.h"
@@ -11,6 +12,7 @@
 #include "node/message/copy_record.h"
 #include "node/message/properties.h"
 #include "node/protocols/mqtt/state/budgets.h"
+#include "node/queues/queue/transfers.h"
 #include "node/wire/mqtt/section.h"
 
 namespace warren::broker::mqtt_state {
@@ -29,6 +31,33 @@ std::vector<metadata::QueueUid> queues_of_record(VhostRuntime& vhost, MessageVie
                      routed.props(), routing::Hold::all,
                      has_topic ? section->topic : routing::kMqttTopicOfKey);
   return uids;
+}
+
+AwaitedQueues as_awaited_queues(Broker& broker, std::span<const metadata::QueueUid> uids) {
+  AwaitedQueues awaited;
+  for (const metadata::QueueUid uid : uids)
+    if (const auto queue = broker.queues().endpoint(uid))
+      awaited.push_back(fnv1a_64(queue->def().name));
+  std::ranges::sort(awaited);
+  return awaited;
+}
+
+void keep_awaited_queues(Broker& broker, const AwaitedQueues& awaited,
+                         std::vector<metadata::QueueUid>& uids) {
+  if (awaited.empty()) return;
+  std::erase_if(uids, [&](metadata::QueueUid uid) {
+    const auto queue = broker.queues().endpoint(uid);
+    return !queue || !std::ranges::binary_search(awaited, fnv1a_64(queue->def().name));
+  });
+}
+
+/// Returns no queue if a refusal names none.
+AwaitedQueues queues_that_refused(Broker& broker, const PublishBatch& batch) {
+  std::vector<metadata::QueueUid> uids;
+  uids.reserve(batch.refusals.size());
+  for (const auto& refusal : batch.refusals) uids.push_back(refusal.queue);
+  const bool names_all = uids.size() == batch.rejected.size() && std::ranges::count(uids, 0) == 0;
+  return names_all ? as_awaited_queues(broker, uids) : AwaitedQueues();
 }
 
 /// The interceptors apply here, because no MessageWriter sees the messages of the outbox.
@@ -53,11 +82,11 @@ bool is_outstanding(const Broker& broker, const metadata::Command& command) {
 
 class BatchAnswer final : public Publisher {
  public:
-  explicit BatchAnswer(std::function<void(bool)> then) : then_(std::move(then)) {}
-  void on_settled(PublishBatch& batch) override { then_(batch.rejected.empty()); }
+  explicit BatchAnswer(std::function<void(const PublishBatch&)> then) : then_(std::move(then)) {}
+  void on_settled(PublishBatch& batch) override { then_(batch); }
 
  private:
-  std::function<void(bool)> then_;
+  std::function<void(const PublishBatch&)> then_;
 };
 
 constexpr RecordRef kOnlyRecord{0, 0};
@@ -87,7 +116,8 @@ void send_to_queues(Broker& broker, const std::string& vhost, PublishBatch& batc
 void publish_unconfirmed(Broker& broker, const std::string& vhost, MessageView message) {
   VhostRuntime* runtime = broker.vhost(vhost);
   if (runtime == nullptr) return;
-  const PublishBatchRef batch(new PublishBatch(std::make_shared<BatchAnswer>([](bool) {})));
+  const PublishBatchRef batch(
+      new PublishBatch(std::make_shared<BatchAnswer>([](const PublishBatch&) {})));
   batch->block =
       stamped_copy(broker, message, {.timestamp_ms = static_cast<std::uint64_t>(broker.wall_ms())});
   const auto uids = queues_of_record(*runtime, MessageView(batch->block->data()));
@@ -107,14 +137,19 @@ std::string Outbox::add(Change& change, const StoredMessage& message,
   ByteWriter(key).u64(source_);
   ByteWriter(key).u64(++sequence_);
   MessageSource source{source_, sequence_, now};
+  AwaitedQueues awaited;
   if (const Entry* packet = find_entry(broker_, change.vhost, packet_key))
     if (const auto refusal = decode_refusal(packet->value);
-        refusal && is_repetition(message.view(), *refusal))
+        refusal && is_repetition(message.view(), *refusal)) {
       source = refusal->source;
+      // Without DUP, this may be a new message with the same content, even days later.
+      if (message.is_resent) awaited = refusal->awaited;
+    }
   const BlockRef copy =
       stamped_copy(broker_, message.view(), {.timestamp_ms = now, .source = source});
   const std::uint64_t revision = new_revision(broker_);
-  const OutboxRecord outgoing{std::string(MessageView(copy->data()).record()), packet_key};
+  const OutboxRecord outgoing{std::string(MessageView(copy->data()).record()), packet_key,
+                              std::move(awaited)};
   change.put.push_back(
       {.key = key, .revision = revision, .holder = own_holder(broker_), .value = encode(outgoing)});
   if (!packet_key.empty())
@@ -139,12 +174,29 @@ void Outbox::send(const std::string& vhost, const std::string& key, Done done) {
   pump();
 }
 
+bool Outbox::has_room(std::size_t window) const {
+  return open_attempts_.empty() || next_attempt_ - *open_attempts_.begin() < window;
+}
+
+std::uint64_t Outbox::open_attempt() {
+  open_attempts_.insert(open_attempts_.end(), next_attempt_);
+  return next_attempt_++;
+}
+
+/// Closes the job's first attempts.
+void Outbox::close_attempts(Job& job, std::size_t count) {
+  for (const std::uint64_t attempt : std::span(job.attempts).first(count))
+    open_attempts_.erase(attempt);
+  job.attempts.erase(job.attempts.begin(),
+                     job.attempts.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
 void Outbox::pump() {
   if (std::exchange(pumping_, true)) return;
-  while (in_flight_ < kWindow && !queued_.empty()) {
+  while (has_room(kWindow) && !queued_.empty()) {
     const Id id = std::move(queued_.front());
     queued_.pop_front();
-    ++in_flight_;
+    jobs_.at(id).attempts.push_back(open_attempt());
     publish(id);
   }
   pumping_ = false;
@@ -156,7 +208,9 @@ void Outbox::publish(const Id& id) {
   const auto outgoing = entry == nullptr ? std::nullopt : decode_outbox(entry->value);
   // Without an entry, another node has finished the work. The packet's entry shows a refusal.
   if (!outgoing || vhost == nullptr) return settled(id, true);
-  const auto uids = queues_of_record(*vhost, MessageView(outgoing->record.data()));
+  auto uids = queues_of_record(*vhost, MessageView(outgoing->record.data()));
+  const std::size_t routed = uids.size();
+  keep_awaited_queues(broker_, outgoing->awaited, uids);
   const bool is_will = outgoing->packet_key.empty();
   const BlockRef block = Block::copy_of(outgoing->record);
   // A message to very many queues is paced only if it is one batch, whose answer names no queue.
@@ -164,17 +218,21 @@ void Outbox::publish(const Id& id) {
   const auto refusing = std::make_shared<std::vector<metadata::QueueUid>>();
   if (is_will && !is_split) *refusing = uids;
   const auto then = [this, alive = std::weak_ptr<char>(alive_), id, block, is_will, is_split,
-                     refusing, routed = !uids.empty(), packet_key = outgoing->packet_key,
-                     revision = entry->revision](bool taken) {
+                     refusing, routed, packet_key = outgoing->packet_key,
+                     revision = entry->revision](const PublishBatch& answer) {
     if (alive.expired()) return;
-    if (!taken && !is_split)
+    if (answer.rejected.empty()) return settled(id, routed != 0);
+    if (!is_split)
       std::erase_if(*refusing, [this](metadata::QueueUid uid) {
         const auto queue = broker_.queues().endpoint(uid);
         return !queue || queue->reachable();
       });
-    if (!taken && is_will && keep_will(id, block, *refusing)) return;
-    if (taken) return settled(id, routed);
-    refused(id, packet_key, revision, MessageView(block->data()));
+    if (is_will && keep_will(id, block, *refusing)) return;
+    Refusal refusal = refusal_of(MessageView(block->data()));
+    // A message that no queue has taken follows the bindings of its next attempt.
+    if (answer.rejected.size() < routed && has_lasting_transfers(broker_))
+      refusal.awaited = queues_that_refused(broker_, answer);
+    refused(id, packet_key, revision, refusal);
   };
   const PublishBatchRef batch(new PublishBatch(std::make_shared<BatchAnswer>(then)));
   batch->block = block;
@@ -190,8 +248,8 @@ void Outbox::publish(const Id& id) {
 /// Each queue gets a batch of its own, so that only the queues that refuse get the will again.
 void Outbox::publish_will(const PublishBatchRef& batch, QueueEndpoint& queue,
                           const std::shared_ptr<std::vector<metadata::QueueUid>>& refusing) {
-  const auto then = [batch, refusing, uid = queue.def().uid](bool taken) {
-    if (!taken) {
+  const auto then = [batch, refusing, uid = queue.def().uid](const PublishBatch& answer) {
+    if (!answer.rejected.empty()) {
       refusing->push_back(uid);
       batch->reject(0);
     }
@@ -215,28 +273,95 @@ bool Outbox::keep_will(const Id& id, const BlockRef& record,
                           id.first);
     return false;
   }
-  const auto done = [this, id] {
-    ++in_flight_;
-    settled(id, true);
+  const auto repeat = [this, id, record](QueueEndpoint& queue) {
+    return repeat_will(id, record, queue);
   };
-  if (!refused_wills_.keep({id.first, id.second, record, done}, queues)) return false;
-  --in_flight_;
-  pump();
+  const auto done = [this, id] {
+    if (find_open_job(id) != nullptr) settled(id, true);
+  };
+  if (!refused_wills_.keep({id.first, id.second, record->size(), repeat, done}, queues))
+    return false;
+  jobs_.at(id).awaited = as_awaited_queues(broker_, queues);
+  store_awaited(id);
   return true;
+}
+
+PublishBatchRef Outbox::repeat_will(const Id& id, const BlockRef& record, QueueEndpoint& queue) {
+  if (!has_room(Transfers::kKept)) return nullptr;
+  const auto then = [this, alive = std::weak_ptr<char>(alive_), id, attempt = open_attempt(),
+                     name = fnv1a_64(queue.def().name)](const PublishBatch& answer) {
+    if (alive.expired()) return;
+    // The answer may come while RefusedWills walks its lines.
+    broker_.work().add([this, alive, id, attempt, name, is_taken = answer.rejected.empty()] {
+      if (!alive.expired()) on_will_repeated(id, attempt, name, is_taken);
+      return false;
+    });
+  };
+  PublishBatchRef batch(new PublishBatch(std::make_shared<BatchAnswer>(then)));
+  batch->block = record;
+  batch->count = 1;
+  batch->expect();
+  queue.publish(*batch, {&kOnlyRecord, 1});
+  batch->answered();
+  broker_.env().want_turn();
+  return batch;
+}
+
+void Outbox::on_will_repeated(const Id& id, std::uint64_t attempt, std::uint64_t queue,
+                              bool is_taken) {
+  const auto job = jobs_.find(id);
+  if (!is_taken || job == jobs_.end()) {
+    open_attempts_.erase(attempt);
+    return pump();
+  }
+  job->second.attempts.push_back(attempt);
+  if (job->second.outcome) return;  // The erasure closes the attempt.
+  AwaitedQueues& awaited = job->second.awaited;
+  if (const auto at = std::ranges::find(awaited, queue); at != awaited.end()) awaited.erase(at);
+  awaited.empty() ? settled(id, true) : store_awaited(id);
+}
+
+/// The queues that have taken a waiting will may forget it once its entry leaves them out.
+void Outbox::store_awaited(const Id& id) {
+  Job* const job = find_open_job(id);
+  if (job == nullptr || job->is_storing || job->attempts.empty()) return;
+  const Entry* const entry = find_entry(broker_, id.first, id.second);
+  auto outgoing = entry == nullptr ? std::nullopt : decode_outbox(entry->value);
+  if (!outgoing || !has_lasting_transfers(broker_)) {
+    close_attempts(*job, job->attempts.size());
+    return pump();
+  }
+  outgoing->awaited = job->awaited;
+  Change change{.vhost = id.first, .expect = {{id.second, entry->revision}}, .put = {*entry}};
+  change.put.front().value = encode(*outgoing);
+  job->is_storing = true;
+  broker_.apply(change, [this, alive = std::weak_ptr<char>(alive_), id,
+                         count = job->attempts.size()](const Result<void>& stored) {
+    Job* const open = alive.expired() ? nullptr : find_open_job(id);
+    if (open == nullptr || !std::exchange(open->is_storing, false)) return;
+    if (!stored) return unstored_.push_back(id);
+    close_attempts(*open, count);
+    store_awaited(id);
+    pump();
+  });
+}
+
+Outbox::Job* Outbox::find_open_job(const Id& id) {
+  const auto found = jobs_.find(id);
+  return found == jobs_.end() || found->second.outcome ? nullptr : &found->second;
 }
 
 /// The packet id of a refused message is freed, so that the client can use it again. That is also
 /// needed if another node has finished the message meanwhile, and has erased its entry.
 void Outbox::refused(const Id& id, const std::string& packet_key, std::uint64_t revision,
-                     MessageView message) {
+                     const Refusal& refusal) {
   auto& erasure = jobs_.at(id).erasure;
   erasure.emplace_back(Change{.vhost = id.first, .erase = {id.second}});
   if (!packet_key.empty())
-    erasure.emplace_back(Change{.vhost = id.first,
-                                .expect = {{packet_key, revision}},
-                                .put = {{.key = packet_key,
-                                         .revision = new_revision(broker_),
-                                         .value = encode(refusal_of(message))}}});
+    erasure.emplace_back(Change{
+        .vhost = id.first,
+        .expect = {{packet_key, revision}},
+        .put = {{.key = packet_key, .revision = new_revision(broker_), .value = encode(refusal)}}});
   erase(id, make_error(resource_refused, "a queue has refused the message"));
 }
 
@@ -256,8 +381,8 @@ void Outbox::erase(const Id& id, const Result<bool>& outcome) {
     if (!erased && std::ranges::any_of(jobs_.at(id).erasure, is_left))
       return void(unerased_.emplace_back(id, outcome));
     report(id, outcome);
+    close_attempts(jobs_.at(id), jobs_.at(id).attempts.size());
     jobs_.erase(id);
-    --in_flight_;
     pump();
   });
 }
@@ -270,6 +395,7 @@ void Outbox::report(const Id& id, const Result<bool>& outcome) {
 
 void Outbox::tick() {
   for (const auto& [id, outcome] : std::exchange(unerased_, {})) erase(id, outcome);
+  for (const Id& id : std::exchange(unstored_, {})) store_awaited(id);
   refused_wills_.tick();
 }
 

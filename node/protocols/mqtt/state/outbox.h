@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -22,11 +23,12 @@ namespace warren::broker::mqtt_state {
 /// Routes a message whose connection has closed, at most once and without writing to the catalogue.
 void publish_unconfirmed(Broker& broker, const std::string& vhost, MessageView message);
 
-/// Invariant: at most kWindow messages are published and not yet erased. A queue remembers more
-/// than that of each source (Transfers::kKept), so it still knows any message that is repeated.
-/// The exception are wills that a queue has refused. They wait outside of the window.
+/// Invariant: fewer attempts than a queue remembers of one source (Transfers::kKept) follow an
+/// attempt whose outcome the catalogue lacks. A queue thus still knows any message that another
+/// node repeats to it.
 class Outbox {
  public:
+  /// The share of those attempts that new messages may use. The rest is for refused wills.
   static constexpr std::size_t kWindow = 256;
   /// Reports whether a queue took the message. Errors: resource_refused.
   using Done = std::function<void(const Result<bool>&)>;
@@ -38,7 +40,7 @@ class Outbox {
   std::string add(Change& change, const StoredMessage& message, const std::string& packet_key = {});
   /// Publishes an entry and erases it. `done` may be empty. Repeat: only adds `done`.
   void send(const std::string& vhost, const std::string& key, Done done);
-  /// Repeats the erasures that have failed, and the wills that were refused.
+  /// Repeats the changes of entries that have failed, and the wills that were refused.
   void tick();
 
  private:
@@ -47,16 +49,27 @@ class Outbox {
     std::vector<Done> waiting;
     std::vector<metadata::Command> erasure;
     std::optional<Result<bool>> outcome;  ///< set once it may be reported
+    std::vector<std::uint64_t> attempts;  ///< its part of `open_attempts_`
+    AwaitedQueues awaited;                ///< of a refused will
+    bool is_storing{false};
   };
 
+  bool has_room(std::size_t window) const;
+  std::uint64_t open_attempt();
+  void close_attempts(Job& job, std::size_t count);
   void pump();
   void publish(const Id& id);
   void publish_will(const PublishBatchRef& batch, QueueEndpoint& queue,
                     const std::shared_ptr<std::vector<metadata::QueueUid>>& refusing);
   /// Returns false if the will is not sent again.
   bool keep_will(const Id& id, const BlockRef& record, std::span<const metadata::QueueUid> queues);
+  PublishBatchRef repeat_will(const Id& id, const BlockRef& record, QueueEndpoint& queue);
+  void on_will_repeated(const Id& id, std::uint64_t attempt, std::uint64_t queue, bool is_taken);
+  void store_awaited(const Id& id);
+  /// Null once the message has an outcome.
+  Job* find_open_job(const Id& id);
   void refused(const Id& id, const std::string& packet_key, std::uint64_t revision,
-               MessageView message);
+               const Refusal& refusal);
   void settled(const Id& id, bool routed);
   void erase(const Id& id, const Result<bool>& outcome);
   void report(const Id& id, const Result<bool>& outcome);
@@ -67,8 +80,10 @@ class Outbox {
   std::map<Id, Job> jobs_;
   std::deque<Id> queued_;
   std::vector<std::pair<Id, Result<bool>>> unerased_;
+  std::vector<Id> unstored_;  ///< refused wills whose awaited queues could not be stored
   RefusedWills refused_wills_;
-  std::size_t in_flight_{0};
+  std::uint64_t next_attempt_{0};
+  std::set<std::uint64_t> open_attempts_;  ///< those whose outcome the catalogue lacks
   bool pumping_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };

@@ -9,14 +9,13 @@ namespace warren::broker::mqtt_state {
 namespace {
 
 constexpr std::size_t kKeptWillBytes = 512, kRepetitionBytes = 128;
-/// No more are in flight to one queue than the queue remembers of one source.
 constexpr std::size_t kRepeatedAtOnce = 256;
 constexpr std::size_t kRepetitionsPerTick = 1'024;
 
 }  // namespace
 
 bool RefusedWills::keep(Will will, std::span<const metadata::QueueUid> queues) {
-  const std::size_t bytes = kKeptWillBytes + will.record->size() + queues.size() * kRepetitionBytes;
+  const std::size_t bytes = kKeptWillBytes + will.record_bytes + queues.size() * kRepetitionBytes;
   if (bytes_ + bytes > kBytesMax) {
     if (warnings_.admits(broker_.steady_ms()))
       broker_.log().warning(LogArea::queue,
@@ -43,7 +42,9 @@ void RefusedWills::send_first(metadata::QueueUid uid) {
   for (auto at = all.begin(); at != all.end() && visited < kRepeatedAtOnce; ++at, ++visited) {
     const bool is_refused = !at->sent || (at->sent->settled() && !at->sent->rejected.empty());
     const Will& will = at->kept->will;
-    if (is_refused && find_entry(broker_, will.vhost, will.key) != nullptr) send(*at, *queue);
+    if (is_refused && find_entry(broker_, will.vhost, will.key) != nullptr &&
+        !try_send(*at, *queue))
+      return;
   }
 }
 
@@ -74,8 +75,7 @@ std::size_t RefusedWills::advance(metadata::QueueUid uid, Line& line) {
       finish(*kept);
       continue;
     }
-    if (line.is_down) break;
-    if (is_answered) send(*at, *queue);
+    if (line.is_down || (is_answered && !try_send(*at, *queue))) break;
     ++in_flight;
     ++at;
   }
@@ -97,21 +97,18 @@ bool RefusedWills::is_finished(const Repetition& repetition, const QueueEndpoint
   return true;
 }
 
-void RefusedWills::send(Repetition& repetition, QueueEndpoint& queue) {
-  const PublishBatchRef batch(new PublishBatch(nullptr));
-  repetition.sent = batch;
+bool RefusedWills::try_send(Repetition& repetition, QueueEndpoint& queue) {
+  PublishBatchRef batch = repetition.kept->will.send(queue);
+  if (!batch) return false;
+  repetition.sent = std::move(batch);
   ++repetition.attempts;
-  batch->block = repetition.kept->will.record;
-  batch->count = 1;
-  const RecordRef record{0, 0};
-  queue.publish(*batch, {&record, 1});
-  broker_.env().want_turn();
+  return true;
 }
 
 void RefusedWills::finish(Kept& kept) {
   bytes_ -= kRepetitionBytes;
   if (--kept.queues_left != 0) return;
-  bytes_ -= kKeptWillBytes + kept.will.record->size();
+  bytes_ -= kKeptWillBytes + kept.will.record_bytes;
   finished_.push_back(std::move(kept.will.done));
 }
 

@@ -30,7 +30,9 @@ class RefusedWills {
   struct Will {
     std::string vhost;
     std::string key;  ///< of its entry in the outbox; the will ends when another node erases that
-    BlockRef record;
+    std::size_t record_bytes;
+    /// Makes an attempt. Returns null if the outbox has no room for one.
+    std::function<PublishBatchRef(QueueEndpoint&)> send;
     /// Called within tick(), when every queue has taken the will or has been given up.
     std::function<void()> done;
   };
@@ -63,7 +65,7 @@ class RefusedWills {
   /// Returns the number of repetitions that it has visited.
   std::size_t advance(metadata::QueueUid uid, Line& line);
   bool is_finished(const Repetition& repetition, const QueueEndpoint* queue);
-  void send(Repetition& repetition, QueueEndpoint& queue);
+  static bool try_send(Repetition& repetition, QueueEndpoint& queue);
   void finish(Kept& kept);
 
   Broker& broker_;

@@ -13,6 +13,7 @@ struct StoredMessage {
   std::string topic;   ///< as the client sent it
   std::string record;  ///< one valid record (node/message/message.h), without a MessageSource
   bool retain{false};  ///< it also replaces the retained message of its topic; an empty body clears
+  bool is_resent{false};  ///< its packet has the flag DUP; this is not stored
   MessageView view() const { return MessageView(record.data()); }
 };
 

@@ -4,6 +4,7 @@
 #include "node/protocols/mqtt/state/outbox.h"
 
 #include "node/message/copy_record.h"
+#include "node/queues/queue/transfers.h"
 #include "node/wire/mqtt/section.h"
 #include "tests/node/protocols/mqtt_state/state_fixture.h"
 
@@ -100,6 +101,53 @@ TEST_F(OutboxTest, AMessageWithOtherPropertiesIsNoRepetitionOfARefusedOne) {
   EXPECT_EQ(published(), Bodies{"m"});
   receive(1, request("second"));
   EXPECT_EQ(published(), Bodies{"m"});
+}
+
+/// More messages pass than a queue remembers of one node.
+class ForgetfulQueueTest : public OutboxTest {
+ protected:
+  static constexpr std::uint16_t kOthers = 2 * Transfers::kKept;
+
+  /// Only the message "first" reaches the queue `name`, beside "out".
+  void bind_to_first(const char* name) {
+    everywhere(metadata::Bind{{"/", "amq.topic", name, true, "first", {}}});
+  }
+  static StoredMessage first() {
+    return {"t", make_record("amq.topic", "first", std::string(2, '\0'), "first", nullptr, 1)};
+  }
+  void receive_others() {
+    for (std::uint16_t id = 2; id < 2 + kOthers; ++id) receive(id, "other");
+  }
+};
+
+TEST_F(ForgetfulQueueTest, AResentMessageReachesOnlyTheQueueThatHasRefusedIt) {
+  add_full_queue();
+  everywhere(metadata::Unbind{{"/", "amq.topic", "full", true, "#", {}}});
+  bind_to_first("full");
+  receive(1, first());
+  receive_others();
+  StoredMessage again = first();
+  again.is_resent = true;
+  receive(1, again);
+  EXPECT_FALSE(answers.at(1));
+  everywhere(metadata::DeleteQueue{"/", "full", 0});
+  receive(1, again);
+  EXPECT_TRUE(answers.at(1));
+  EXPECT_EQ(std::ranges::count(published(), "first"), 1);
+}
+
+TEST_F(ForgetfulQueueTest, AMessageThatWaitsForASlowQueueArrivesOnceIfItsNodeDies) {
+  queue_on(3, "slow");
+  bind_to_first("slow");
+  part(2, 3);
+  receive(1, first());
+  receive_others();
+  crash(2);
+  run(2 * kWillGraceMs);
+  const Bodies all = published();
+  EXPECT_EQ(std::ranges::count(all, "first"), 1);
+  EXPECT_EQ(all.size(), 1 + kOthers);
+  EXPECT_EQ(drain(3, "slow"), Bodies{"first"});
 }
 
 TEST(RefusalTest, ARefusalOfAnEarlierReleaseIsComparedWithoutProperties) {

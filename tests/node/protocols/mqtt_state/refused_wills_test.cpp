@@ -67,6 +67,23 @@ TEST_F(RefusedWillsTest, AnotherNodeSendsTheWaitingWillOfADeadNode) {
   EXPECT_EQ(entries(), 0);
 }
 
+TEST_F(RefusedWillsTest, TheDeathOfTheNodeDoublesNoWillHoweverManyWait) {
+  lose_queue();
+  FieldTable full;
+  full.set("x-max-length", FieldValue(std::int64_t{0}));
+  full.set("x-overflow", FieldValue(std::string("reject-publish")));
+  subscribe(1, "full", full);
+  Bodies wills;
+  for (int i = 0; i < 1'100; ++i) lose_device(wills.emplace_back(std::to_string(i)));
+  join(2, 3);
+  run(8'000);
+  ASSERT_GT(entries(), 0) << "the wills still wait for the full queue";
+  crash(2);
+  run(2 * kWillGraceMs);
+  EXPECT_EQ(published().size(), wills.size()) << "it has taken them at once";
+  EXPECT_EQ(drain(3, "away").size(), wills.size()) << "it has taken them late";
+}
+
 TEST_F(RefusedWillsTest, AWillEndsWithItsQueueOrAfterAnHour) {
   lose_queue();
   lose_device("first");
@@ -99,11 +116,11 @@ TEST_F(RefusedWillsTest, AFullQueueIsTriedForAWhile) {
 
 TEST_F(RefusedWillsTest, TheWaitingWillsHaveABudget) {
   RefusedWills wills(broker(1));
-  const BlockRef record = Block::copy_of(std::string(RefusedWills::kBytesMax / 2, 'w'));
   const metadata::QueueUid deleted = 77;
   int done = 0;
   const auto keep = [&] {
-    return wills.keep({"/", "key", record, [&] { ++done; }}, {&deleted, 1});
+    return wills.keep({"/", "key", RefusedWills::kBytesMax / 2, {}, [&] { ++done; }},
+                      {&deleted, 1});
   };
   EXPECT_TRUE(keep());
   EXPECT_FALSE(keep());

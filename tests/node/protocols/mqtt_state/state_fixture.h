@@ -73,7 +73,7 @@ class StateCluster : public test::ClusterTest {
                       return std::make_unique<Env>(std::move(group), std::move(disc), deaths);
                     }),
         deaths_(deaths) {
-    everywhere(metadata::PutCluster{{std::string(16, 'c'), "test"}});
+    everywhere(metadata::PutCluster{{std::string(16, 'c'), "test", {"lasting_transfers"}}});
     for (Node& each : nodes_) {
       everywhere(metadata::PutMember{{each.id, std::string(16, static_cast<char>(each.id)),
                                       "rabbit@n" + std::to_string(each.id)}});
