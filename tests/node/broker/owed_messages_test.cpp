@@ -220,6 +220,21 @@ TEST_F(OwedMessagesTest, TheLettersThatWaitForAQueueCountAsItsMessages) {
   EXPECT_EQ(delete_queue("failed").messages, 2U);
 }
 
+TEST_F(OwedMessagesTest, ADueMessageThatItsExchangeKeepsCountsAsAMessageOfItsQueue) {
+  metadata::ExchangeDef exchange{"/", "later", "x-delayed-message"};
+  exchange.arguments.set("x-delayed-type", FieldValue("fanout"));
+  apply(metadata::DeclareExchange{exchange});
+  bind(client_, "failed", "later", "");
+  set_refusing("failed", true);
+  Pub message{"later", "", "m"};
+  message.headers.set("x-delay", FieldValue(std::int32_t{100}));
+  client_.send(publish_frame(1, message));
+  sync();
+  pass_seconds(2);
+  EXPECT_EQ(delete_queue("failed", {.empty = true}).refused, QueueError::not_empty);
+  EXPECT_EQ(delete_queue("failed").messages, 1U);
+}
+
 TEST_F(OwedMessagesTest, ALetterStopsCountingForATargetThatHasTakenItLate) {
   declare(client_, "audit");
   bind(client_, "audit", "dlx", "");

@@ -7,18 +7,17 @@
 namespace warren::broker::test {
 namespace {
 
-/// Node 1 leads the store of the exchange `later`. It has sent a due message to the queue `far` on
-/// node 3, and has failed before that arrived.
-class DueRouteTest : public GroupTest {
+/// Node 1 leads the store of the delayed exchange `later`.
+class DelayedStoreTest : public GroupTest {
  protected:
-  DueRouteTest() {
+  explicit DelayedStoreTest(const char* type) {
     everywhere(metadata::PutCluster{
         {std::string(16, 'c'), "rabbit@n1", {"delayed_messages", "lasting_transfers"}}});
     metadata::ExchangeDef exchange;
     exchange.vhost = "/";
     exchange.name = "later";
     exchange.type = "x-delayed-message";
-    exchange.arguments.set("x-delayed-type", FieldValue("fanout"));
+    exchange.arguments.set("x-delayed-type", FieldValue(type));
     // A proposal would add a store that has no copies.
     for (Node& each : nodes_)
       EXPECT_TRUE(each.broker->commit(metadata::DeclareExchange{exchange}, false));
@@ -32,27 +31,44 @@ class DueRouteTest : public GroupTest {
     store.uid = uid_;
     everywhere(metadata::DeclareQueue{store});
     elect(1);
-    queue_on(3, "far");
-    everywhere(metadata::Bind{binding_of("far")});
-    Pub message{"later", "", "m"};
-    message.headers.set("x-delay", FieldValue(std::int32_t{100}));
-    client_on(2).send(publish_frame(1, message));
-    run();
-    EXPECT_EQ(stats().ready, 1U);
-    net_.stalled = {1, 3};
-    pass(120);
-    kill(1);
-    net_.stalled = {};
-    for (const MemberId member : {2U, 3U}) give_up(member, 1, true);
   }
 
   static metadata::BindingDef binding_of(const char* queue) {
     return {"/", "later", queue, true, "", {}};
   }
-  void fail_over() {
-    ASSERT_EQ(ready_on(3, "far"), 0U);
+  /// The frames of the `stalled` wire are lost with node 1.
+  void send_and_lose_leader(std::uint64_t count, std::pair<MemberId, MemberId> stalled) {
+    Pub message{"later", "", "m"};
+    message.headers.set("x-delay", FieldValue(std::int32_t{100}));
+    TestClient& client = client_on(2);
+    for (std::uint64_t n = 0; n < count; ++n) client.send(publish_frame(1, message));
+    run();
+    EXPECT_EQ(stats().ready, count);
+    net_.stalled = stalled;
+    pass(120);
+    kill(1);
+    net_.stalled = {};
+    for (const MemberId member : {2U, 3U}) give_up(member, 1, true);
+  }
+  void elect_next_leader() {
     elect(2);
     for (int second = 0; second < 5; ++second) pass(1'000);
+  }
+};
+
+/// The leader has sent a due message to the queue `far` on node 3, and has failed before that
+/// arrived.
+class DueRouteTest : public DelayedStoreTest {
+ protected:
+  DueRouteTest() : DelayedStoreTest("fanout") {
+    queue_on(3, "far");
+    everywhere(metadata::Bind{binding_of("far")});
+    send_and_lose_leader(1, {1, 3});
+  }
+
+  void fail_over() {
+    ASSERT_EQ(ready_on(3, "far"), 0U);
+    elect_next_leader();
   }
 };
 
@@ -74,9 +90,27 @@ TEST_F(DueRouteTest, AMessageIsRoutedAnewIfTheQueueOfItsRouteIsGone) {
   everywhere(metadata::DeleteQueue{"/", "far", 0});
   queue_on(3, "late");
   everywhere(metadata::Bind{binding_of("late")});
-  elect(2);
-  for (int second = 0; second < 5; ++second) pass(1'000);
+  elect_next_leader();
   EXPECT_EQ(ready_on(3, "late"), 1U);
+}
+
+class RandomDueRouteTest : public DelayedStoreTest {
+ protected:
+  RandomDueRouteTest() : DelayedStoreTest("x-random") {}
+};
+
+TEST_F(RandomDueRouteTest, NonDurableQueuesGetEachMessageOnceThoughTheirAnswersAreLost) {
+  constexpr std::uint64_t kMessages = 20;
+  for (const char* name : {"left", "right"}) {
+    queue_on(3, name, false);
+    everywhere(metadata::Bind{binding_of(name)});
+  }
+  const auto arrived = [this] { return ready_on(3, "left") + ready_on(3, "right"); };
+  send_and_lose_leader(kMessages, {3, 1});
+  ASSERT_EQ(arrived(), kMessages);
+  elect_next_leader();
+  EXPECT_EQ(arrived(), kMessages);
+  EXPECT_EQ(stats().ready + stats().unacked, 0U);
 }
 
 }  // namespace
