@@ -139,6 +139,17 @@ TEST_F(LawTest, AStreamGetsADeadLetterOnceThroughAFault) {
   EXPECT_EQ(broken(), "transfer-is-stored-once");
 }
 
+TEST_F(LawTest, ADeadLetterReachesBothAQueueAndItsSuccessorOnlyInAFault) {
+  reject_to_other_queue();
+  history.accounts[0].dead_lettered = 1;
+  deliver(0, 8).queue = 1;
+  delete_queue(1, 12);
+  deliver(0, 20).queue = 1;
+  EXPECT_EQ(broken(), "transfer-is-stored-once");
+  set_fault(Fault::Kind::crash, {2}, 7, 9);
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(LawTest, AMoveThatIsRepeatedAfterAFaultStoresItsMessageOnce) {
   publish(5);
   for (const int at : {10, 20}) {

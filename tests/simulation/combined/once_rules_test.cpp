@@ -77,14 +77,14 @@ TEST_F(OnceRulesTest, AMessageThatIsRejectedTwiceDiesOnce) {
   EXPECT_EQ(broken(), "repetition-is-marked transfer-is-stored-once");
 }
 
-TEST_F(OnceRulesTest, OnlyAStreamGetsADelayedMessageTwice) {
+TEST_F(OnceRulesTest, NoQueueOrStreamGetsADelayedMessageTwice) {
   publish(5).delay = kSecond;
   deliver(0, 8);
   deliver(0, 10);
   set_fault(Fault::Kind::crash, {2}, 6, 9);
   EXPECT_EQ(broken(), "repetition-is-marked transfer-is-stored-once");
   queue().type = Queue::Type::stream;
-  EXPECT_EQ(broken(), "");
+  EXPECT_EQ(broken(), "repetition-is-marked transfer-is-stored-once");
 }
 
 TEST_F(OnceRulesTest, AnExchangeThatDeduplicatesRepeatsARouteOnlyToANewQueueInAFault) {

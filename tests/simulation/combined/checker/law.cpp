@@ -209,8 +209,9 @@ Reason reason_to_go_on(const Evidence& evidence, const Places& places, const Del
   if (delivery.answer == Delivery::Answer::rejected) return "rejected";
   if (const Reason reason = evidence.reason_for_return(delivery, time)) return reason;
   if (delivery.queue != places.front() || history.messages[delivery.message].delay != 0)
-    if (evidence.may_be_absent(delivery.queue, {delivery.at, time}))
-      return "its target was declared anew";
+    if (evidence.may_be_absent(delivery.queue, {delivery.at, time}) &&
+        !evidence.is_calm({history.messages[delivery.message].sent_at(), time}))
+      return "its target was declared anew in a fault";
   if (const Span since{history.messages[delivery.message].sent_at(), time};
       history.queues[delivery.queue].has_foreign_upstream &&
       (!evidence.is_calm(since) || std::ranges::any_of(history.link_starts, [since](Micros at) {

@@ -8,8 +8,7 @@ namespace {
 
 /// A queue that is declared again is another target, and knows nothing of its predecessor.
 bool remembers_transfer(const Evidence& evidence, QueueId target, const Message& message) {
-  return evidence.history.queues[target].type != Queue::Type::stream &&
-         !evidence.may_be_absent(target, {message.sent_at(), kNever});
+  return !evidence.may_be_absent(target, {message.sent_at(), kNever});
 }
 
 /// The queue of a delayed exchange has only one copy while the cluster has only one node.
