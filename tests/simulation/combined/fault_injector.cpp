@@ -6,11 +6,55 @@
 #include <utility>
 
 #include "node/access/limit_names.h"
+#include "node/queues/queue/once/outbox.h"
+#include "node/queues/queue/queue.h"
 #include "tests/simulation/combined/copy_watch.h"
 #include "tests/simulation/whole_nodes/operator.h"
 #include "tests/simulation/whole_nodes/process.h"
 
 namespace warren::simulation::combined {
+namespace {
+
+/// Whether a queue that this node leads awaits the answer to a transfer, or keeps a refused letter.
+bool awaits_transfer(const Machine& machine, const Plan& plan) {
+  if (machine.app() == nullptr) return false;
+  broker::Broker& node = machine.app()->broker();
+  const auto is_sending = [&node](const metadata::QueueDef* def, bool is_moved = false) {
+    using enum broker::TransferKind;
+    const auto queue = def == nullptr ? nullptr : node.queues().queue(def->uid);
+    const broker::Outbox* const outbox = queue ? outbox_of(*queue) : nullptr;
+    if (outbox == nullptr) return false;
+    // A move that bypassed the outbox would show only in the messages that it holds.
+    return (is_moved && queue->stats().unacked != 0) || !outbox->debts(letter).empty() ||
+           outbox->under_way(letter) + outbox->under_way(due) + outbox->under_way(parcel) != 0;
+  };
+  const auto has_sending_queue = [&](const Queue& queue) {
+    return is_sending(node.catalogue().find_queue(queue.vhost, queue.name),
+                      queue.moved_to.has_value());
+  };
+  const auto has_sending_exchange = [&](const Flow& flow) {
+    return is_sending(node.catalogue().find_delay("/", flow.exchange));
+  };
+  return std::ranges::any_of(plan.queues, has_sending_queue) ||
+         std::ranges::any_of(plan.flows, has_sending_exchange);
+}
+
+/// Runs the world until a transfer is under way, and up to two rounds of syncs further. Returns
+/// the node of its source, or no node if `until` comes first.
+std::set<int> run_into_transfer(Site& site, const Plan& plan, Micros until) {
+  constexpr Micros kStep = 200, kRoundTrip = 1'000;
+  World& world = site.world;
+  for (; world.now() < until; world.run(world.now() + kStep))
+    for (const Machine* machine : site.machines()) {
+      if (!awaits_transfer(*machine, plan)) continue;
+      const Micros round = kRoundTrip + plan.sync_time;
+      world.run(world.now() + world.prng.between(0, pick(world.prng, {kRoundTrip, 2 * round})));
+      return {machine->slot};
+    }
+  return {};
+}
+
+}  // namespace
 
 std::set<int> FaultInjector::choose_nodes(Fault::Kind kind) {
   Prng& prng = site_.world.prng;
@@ -91,7 +135,13 @@ void FaultInjector::afflict(Machine& machine, const Fault& fault) {
 
 void FaultInjector::begin_fault(Micros ends_at) {
   const Fault::Kind kind = pick(site_.world.prng, plan_.faults);
-  const Fault fault{kind, choose_nodes(kind), {site_.world.now(), ends_at}, {}, plan_.brake};
+  std::set<int> nodes;
+  if (plan_.is_operated && Fault{kind}.ends_process() && site_.world.prng.chance(3, 4)) {
+    on_hurry();
+    nodes = run_into_transfer(site_, plan_, (site_.world.now() + ends_at) / 2);
+  }
+  if (nodes.empty()) nodes = choose_nodes(kind);
+  const Fault fault{kind, std::move(nodes), {site_.world.now(), ends_at}, {}, plan_.brake};
   site_.world.trace("fault: {} of {}", name_of(kind), fault.nodes);
   record_copies(site_, scene_.history);
   scene_.history.faults.push_back(fault);
