@@ -379,6 +379,20 @@ def test_offsets_and_statistics(site):
     eq(client.stats("s"), (1, dict(zip(names, (0, 2, 2)))))
 
 
+@rule({"query": "query", "close": "close", "hang-up": "hang-up", "silence": "silence"})
+def test_the_last_of_many_offsets_is_stored_before(site, ending):
+    client, other = site.filled("a"), site.client()
+    client.sock.sendall(b"".join(frame(wire.STORE_OFFSET, text("r") + text("s") + struct.pack("!Q", offset))
+                                 for offset in (9, 3, 8, 5)))
+    if ending == "query":
+        eq(client.query(wire.QUERY_OFFSET, "r", "s"), (1, 5))
+    elif ending == "close":
+        eq(client.code(wire.CLOSE, struct.pack("!H", 1) + text("")), 1)
+    elif ending == "hang-up":
+        client.shut()
+    until(lambda: other.query(wire.QUERY_OFFSET, "r", "s") == (1, 5), "the last offset")
+
+
 def amqp_reader(site):
     channel = site.env.ch(vhost=site.vhost)
     channel.qos(100)

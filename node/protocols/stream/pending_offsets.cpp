@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/error_cause.h"
+#include "base/plumbing/probe.h"
 #include "base/text.h"
 
 namespace warren::stream_protocol {
@@ -21,7 +22,7 @@ PendingOffsets::~PendingOffsets() {
     warn_of_loss(waiting->second.stream->def().name, "the connection ended during the wait");
 }
 
-/// A new offset is sent even while an older one waits, because the client may close right after it.
+/// Of the offsets that arrive during a commit, only the last one goes into the stream's log.
 void PendingOffsets::store(const Stream& stream, std::string_view reference, std::uint64_t offset,
                            Millis arrived_steady_ms) {
   // The times never go back, so that the offsets of one connection keep their order.
@@ -34,7 +35,15 @@ void PendingOffsets::store(const Stream& stream, std::string_view reference, std
   entry->second.arrived_ms = last_arrived_ms_;
   entry->second.is_replaced = true;
   entry->second.may_be_stored = false;
-  send(entry, {});
+  if (entry->second.unanswered == 0) return send(entry, {});
+  WARREN_PROBE("an offset waits for the answer to an earlier one");
+  entry->second.is_held = may_hold_some_ = true;
+}
+
+void PendingOffsets::send_held() {
+  if (!std::exchange(may_hold_some_, false)) return;
+  for (auto entry = latest_.begin(); entry != latest_.end(); ++entry)
+    if (entry->second.is_held) send(entry, {});
 }
 
 Result<void> PendingOffsets::check_stored(const Stream& stream,
@@ -67,6 +76,7 @@ bool PendingOffsets::is_passed(Table::const_iterator entry, const StreamFacts& f
 void PendingOffsets::send(Table::iterator entry, broker::Attempt attempt) {
   ++unanswered_;
   ++entry->second.unanswered;
+  entry->second.is_held = false;
   const auto answer = [this, entry, attempt](bool stored) { on_answer(entry, stored, attempt); };
   StreamHandle& handle = context_.handle_of(entry->second.stream);
   if (handle.store_offset(entry->first.second, entry->second.offset, answer,
@@ -104,6 +114,7 @@ void PendingOffsets::on_answer(Table::iterator entry, bool stored, broker::Attem
   latest.is_refused = !stored;
   if (stored) has_warned_ = false;
   context_.session.touch();
+  if (latest.unanswered == 0 && latest.is_held) return send(entry, {});
   if (latest.unanswered != 0 || latest.awaits_repeat) return;
   if (!stored) return wait_or_drop(entry, offset_refusal(), attempt);
   latest_.erase(entry);

@@ -23,6 +23,8 @@ class PendingOffsets {
 
   void store(const Stream& stream, std::string_view reference, std::uint64_t offset,
              Millis arrived_steady_ms);
+  /// Sends the offsets that wait for the answer to an earlier one of their reference.
+  void send_held();
   /// Fails if the stream has refused the last answered offset of the reference, which still waits.
   Result<void> check_stored(const Stream& stream, const std::string& reference) const;
   /// The number of offsets that are on their way to a stream.
@@ -38,6 +40,7 @@ class PendingOffsets {
     Millis arrived_ms{0};  ///< wall time
     std::size_t unanswered{0};
     bool is_refused{false}, awaits_repeat{false};
+    bool is_held{false};        ///< not sent yet, because an earlier one is unanswered
     bool may_be_stored{false};  ///< in spite of a refusal
     bool is_replaced{false};    ///< since the repetition was scheduled, so its wait begins anew
   };
@@ -55,6 +58,7 @@ class PendingOffsets {
   Context& context_;
   Table latest_;
   std::size_t unanswered_{0};
+  bool may_hold_some_{false};
   Millis last_arrived_ms_{0};
   Millis clock_lag_ms_{0};  ///< the most by which this node's clock was found behind a leader's
   bool has_warned_{false};  ///< only the first loss in a row is logged

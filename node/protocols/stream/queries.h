@@ -20,6 +20,9 @@ class Queries {
   /// QueryOffset, QueryPublisherSequence and StreamStats.
   void ask();
 
+  /// Call before anything that the client may expect to come after its stored offsets.
+  void send_held_offsets() { offsets_.send_held(); }
+
   bool idle() const { return open_ + offsets_.unanswered() == 0; }
   /// Whether so many answers are awaited that the connection must not be read.
   bool full() const { return open_ + offsets_.unanswered() >= kOpenMax; }

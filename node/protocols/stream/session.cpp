@@ -86,7 +86,7 @@ Session::Session(broker::Broker& broker, broker::SessionDriver& driver, broker::
   set_output(output_);
 }
 
-Session::~Session() { shut(LogLevel::warning, "the node closed the connection"); }
+Session::~Session() { leave(LogLevel::warning, "the node closed the connection"); }
 
 // ---- input --------------------------------------------------------------------------------------
 
@@ -250,7 +250,10 @@ void Session::dispatch(Millis arrived_ms) {
   const Command& command = commands_.current().command;
   if (command.key == Key::credit) return parts.consumers.credit();
   if (is_awaited_command(command.key) && has_given_up()) return parts.context.end_command();
-  if (command.key != Key::store_offset) parts.drop_lost(false);
+  if (command.key != Key::store_offset) {
+    parts.queries.send_held_offsets();
+    parts.drop_lost(false);
+  }
   switch (command.key) {
     case Key::declare_publisher: return parts.publishers.declare();
     case Key::delete_publisher: return parts.publishers.remove();
@@ -411,6 +414,7 @@ void Session::send_close(Code code, const std::string& why) {
   if (code == Code::internal_error) reason = why;
   respond(std::move(FrameWriter::command(Key::close).u32(1).code(code).text(reason)));
   if (state_ != State::running) return shut(LogLevel::error, why);
+  parts_->queries.send_held_offsets();
   parts_->context.caller.close();
   parts_->consumers.stop();
   state_ = State::closing;
@@ -426,6 +430,11 @@ void Session::refuse_frame(Code code, const std::string& why) {
 }
 
 void Session::shut(LogLevel level, const std::string& why) {
+  if (state_ == State::running) parts_->queries.send_held_offsets();
+  leave(level, why);
+}
+
+void Session::leave(LogLevel level, const std::string& why) {
   store_joined();
   const State before = std::exchange(state_, State::closed);
   if (before == State::closed) return;

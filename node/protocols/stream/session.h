@@ -67,6 +67,8 @@ class Session final : public broker::ClientSession {
   void send_close(Code code, const std::string& why);
   void refuse_frame(Code code, const std::string& why);
   void shut(LogLevel level, const std::string& why);
+  /// As shut(), without giving the streams anything more to store.
+  void leave(LogLevel level, const std::string& why);
 
   const broker::StreamProtocolOptions& options_;
   OutputBuffer output_;

@@ -306,22 +306,32 @@ class StreamConsumer final : public StreamUser {
     world_.prng.chance(1, 2) ? store_offset() : ask_for_last_chunk();
   }
 
+  /// Returns the number of the write in the history.
+  std::size_t write_offset(std::uint64_t offset) {
+    tell(StreamFrame::command(StreamCommand::store_offset).text(name()).text(stream_).u64(offset));
+    history_.value_accesses.push_back(
+        {ValueAccess::Kind::write, name(), offset, connection_id_, {world_.now()}});
+    return history_.value_accesses.size() - 1;
+  }
+
   /// The offset of an earlier connection may arrive late, unless a query has returned it.
   void store_offset() {
     const std::uint64_t offset = next_offset_ + 1;  // The answer 0 means that there is none.
-    const auto unseen = unseen_offsets_.insert(offset);
-    tell(StreamFrame::command(StreamCommand::store_offset).text(name()).text(stream_).u64(offset));
-    const std::size_t write = history_.value_accesses.size();
-    history_.value_accesses.push_back(
-        {ValueAccess::Kind::write, name(), offset, connection_id_, {world_.now()}});
-    const auto check = [this, offset, unseen, write](ByteReader& in) {
+    const bool replaces_one = offset % 2 == 0;
+    const std::size_t first = write_offset(replaces_one ? offset + 1 : offset);
+    const std::size_t last = replaces_one ? write_offset(offset) : first;
+    for (std::size_t write = first; write <= last; ++write)
+      unseen_offsets_.insert(offset + last - write);
+    const auto check = [this, offset, first, last](ByteReader& in) {
       const std::uint64_t stored = in.u64();
-      history_.value_accesses[write].span.end = world_.now();
+      for (std::size_t write = first; write <= last; ++write)
+        history_.value_accesses[write].span.end = world_.now();
       if (stored == 0 && scene_.plan.flow_of(id_).discards == Discard::stored_offset) return;
       if (!unseen_offsets_.contains(stored))
         throw Violation{"offset-is-kept",
                         fmt::format("{} has stored {}, and is told {}", name(), offset, stored)};
-      if (stored == offset) unseen_offsets_.erase(unseen);
+      for (std::size_t write = first; stored == offset && write <= last; ++write)
+        unseen_offsets_.erase(unseen_offsets_.find(offset + last - write));
     };
     tell(request(StreamCommand::query_offset, check).text(name()).text(stream_));
   }
