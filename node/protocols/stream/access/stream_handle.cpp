@@ -69,6 +69,7 @@ class StreamHandle::State final : public broker::Publisher,
     batch->answered();
   }
 
+  bool has_open_writes() const { return !steps_.empty(); }
   /// Requires: send() has just been called.
   bool is_last_under_way() const { return !steps_.back().batch->settled(); }
 
@@ -306,6 +307,7 @@ void StreamHandle::query_and_fence(std::string_view reference, QueryDone done) {
 }
 
 void StreamHandle::stats(QueryDone done) {
+  if (!state_->has_open_writes()) return state_->ask({}, done);
   state_->after_writes(
       [state = state_.get(), done = std::move(done)](bool) { state->ask({}, done); });
 }
