@@ -67,6 +67,8 @@ void Consumers::add(const Stream& stream) {
   ReadOptions& options = subscription.options;
   options.from = start_of(command.offset);
   options.match_unfiltered = is_true_in(command.properties, "match-unfiltered");
+  // The messages of other protocols may grow when they are converted.
+  options.joined_bytes = frame_max_ == 0 ? UINT32_MAX : frame_max_ / 4;
   options.tag = "stream.subid-" + std::to_string(command.id);
   options.connection_name = context_.session.name();
   options.user = context_.session.user();

@@ -17,7 +17,8 @@ namespace warren::stream_protocol {
 /// Owner: the session.
 class Consumers {
  public:
-  explicit Consumers(Context& context) : context_(context) {}
+  /// `frame_max` is the size of frames that the client has agreed to, or 0.
+  Consumers(Context& context, std::size_t frame_max) : context_(context), frame_max_(frame_max) {}
 
   /// These four handle and end the context's current command.
   void subscribe();
@@ -78,6 +79,7 @@ class Consumers {
   void emit_event(const Subscription& subscription, bool created) const;
 
   Context& context_;
+  const std::size_t frame_max_;
   std::map<std::uint8_t, Subscription> subscriptions_;
   std::uint16_t deliver_version_{1};
   std::uint32_t next_correlation_{1};

@@ -54,7 +54,7 @@ struct Session::Parts {
       : context(session, session.options_, commands),
         admin(context),
         publishers(context, session.frame_max_),
-        consumers(context),
+        consumers(context, session.frame_max_),
         queries(context) {}
 
   /// Ends the publishers and subscriptions of streams that are deleted or no longer permitted, and

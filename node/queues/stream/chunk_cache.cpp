@@ -67,16 +67,17 @@ bool ChunkCache::may_read_ahead(std::size_t readers) const {
 }
 
 LogIndex ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex durable,
-                             std::size_t readers) {
-  return request_run(entry, entry, index, durable, has_room_for_long_run(readers));
+                             std::size_t readers, const Following& following) {
+  return request_run(entry, entry, index, durable, has_room_for_long_run(readers), following);
 }
 
-LogIndex ChunkCache::read_ahead(LogIndex entry, const StreamIndex& index, LogIndex durable) {
-  return request_run(entry, 0, index, durable, true);
+LogIndex ChunkCache::read_ahead(LogIndex entry, const StreamIndex& index, LogIndex durable,
+                                const Following& following) {
+  return request_run(entry, 0, index, durable, true, following);
 }
 
 LogIndex ChunkCache::request_run(LogIndex entry, LogIndex needed, const StreamIndex& index,
-                                 LogIndex durable, bool is_long) {
+                                 LogIndex durable, bool is_long, const Following& following) {
   const std::size_t ahead_bytes = is_long ? kLongRunBytes : kLongRunBytes / 2;
   const std::size_t ahead_entries = is_long ? 128 : 32;
   // The index knows only the mean size, and a single entry may be much larger.
@@ -85,7 +86,7 @@ LogIndex ChunkCache::request_run(LogIndex entry, LogIndex needed, const StreamIn
   constexpr std::size_t kAlwaysAhead = 64 << 10;
   std::size_t total = 0;
   for (std::size_t n = 0; n < ahead_entries && entry != 0 && entry <= durable;
-       ++n, entry = index.following(entry)) {
+       ++n, entry = following ? following(entry) : index.following(entry)) {
     const bool is_ahead = entry != needed;
     const std::size_t mean = std::max<std::size_t>(index.mean_entry_bytes(entry), 1);
     total += mean;

@@ -23,6 +23,8 @@ class StreamIndex;
 class ChunkCache final : public BodyHolder {
  public:
   using ReadEntry = std::function<void(LogIndex)>;  ///< as QueueLog::read
+  /// The chunk that a reader needs after this one, or 0. An empty function stands for all chunks.
+  using Following = std::function<LogIndex(LogIndex)>;
 
   /// The budget outlives the cache.
   ChunkCache(std::size_t most, MemoryBudget& budget, ReadEntry read_entry)
@@ -35,11 +37,13 @@ class ChunkCache final : public BodyHolder {
   /// Reads the entry from the log as soon as there is room, and reads ahead up to `durable`.
   /// `readers` is the number of readers that share the cache. Returns the entry behind this run, or
   /// 0.
-  LogIndex request(LogIndex entry, const StreamIndex& index, LogIndex durable, std::size_t readers);
+  LogIndex request(LogIndex entry, const StreamIndex& index, LogIndex durable, std::size_t readers,
+                   const Following& following = {});
   /// Whether no read is under way, and there is room for a run that no reader waits for yet.
   bool may_read_ahead(std::size_t readers) const;
   /// As request(), for such a run. Requires: may_read_ahead().
-  LogIndex read_ahead(LogIndex entry, const StreamIndex& index, LogIndex durable);
+  LogIndex read_ahead(LogIndex entry, const StreamIndex& index, LogIndex durable,
+                      const Following& following = {});
   /// Ends a read. Returns false if the entry was not requested.
   bool take_request(LogIndex entry);
   /// Adds a chunk that was read from the log. It stays at least until end_turn().
@@ -78,7 +82,7 @@ class ChunkCache final : public BodyHolder {
   bool has_room_for_long_run(std::size_t readers) const;
   /// `needed` is the entry that a reader waits for, or 0.
   LogIndex request_run(LogIndex entry, LogIndex needed, const StreamIndex& index, LogIndex durable,
-                       bool is_long);
+                       bool is_long, const Following& following);
   std::size_t waiting_read_bytes() override;
   void start_waiting_read() override;
   std::size_t limit() const { return budget_->over() ? most_ / 8 : most_; }

@@ -6,11 +6,23 @@
 
 namespace warren::broker {
 
+ChunkPart take_whole(const char* first, std::uint64_t count, const StreamFilter& filter) {
+  if (const MessageView record(first); is_pack(record)) {
+    const auto pack = read_pack(record);
+    return {record.record(), pack && pack->passes(filter.values, filter.match_unfiltered)};
+  }
+  const char* at = first;
+  bool is_selected = false;
+  for (; count != 0; --count, at += MessageView(at).record_size())
+    is_selected = is_selected || filter.passes(MessageView(at).props());
+  return {{first, at}, is_selected};
+}
+
 ChunkWalk::ChunkWalk(const CachedChunk& chunk, Position from, LogIndex entry)
     : chunk_(chunk),
       entry_(entry),
       next_(from),
-      at_(chunk.block->data() + chunk.from),
+      at_(chunk.records()),
       packed_(is_pack(MessageView(at_))) {
   for (Position p = chunk.first; p < from && !packed_; ++p) at_ += MessageView(at_).record_size();
 }
@@ -54,28 +66,19 @@ bool ChunkWalk::take_packed_message(const StreamFilter& filter, std::string_view
 }
 
 bool ChunkWalk::take_chunk(const StreamFilter& filter, Delivery& delivery) {
+  const Position end = packed_ ? chunk_.end() : std::min(chunk_.end(), next_ + kPackEntriesMax);
+  const ChunkPart part = take_whole(at_, end - next_, filter);
+  next_ = end;
+  delivery.position = end - 1;
   delivery.message = MessageView(at_);
   delivery.block = &chunk_.block;
-  if (packed_) {
-    next_ = chunk_.end();
-    delivery.position = next_ - 1;
-    note_place(delivery.message.body().data(), delivery);
-    const auto pack = read_pack(delivery.message);
-    return pack && pack->passes(filter.values, filter.match_unfiltered);
-  }
-  const char* const first = at_;
-  bool selected = false;
-  for (const Position end = std::min(chunk_.end(), next_ + kPackEntriesMax); next_ < end; ++next_) {
-    const MessageView message(at_);
-    selected = selected || filter.passes(message.props());
-    at_ += message.record_size();
-  }
-  note_place(first, delivery);
-  made_ = make_carrier(kWrappedChunk, {}, {first, at_}, chunk_.ms);
-  delivery.position = next_ - 1;
+  note_place(packed_ ? delivery.message.body().data() : at_, delivery);
+  if (packed_) return part.is_selected;
+  at_ += part.records.size();
+  made_ = make_carrier(kWrappedChunk, {}, part.records, chunk_.ms);
   delivery.message = MessageView(made_->data());
   delivery.block = &made_;
-  return selected;
+  return part.is_selected;
 }
 
 }  // namespace warren::broker

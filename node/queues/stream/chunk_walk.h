@@ -19,7 +19,16 @@ struct CachedChunk {
   BlockRef block;
   std::uint32_t from{0};
   Position end() const { return first + count; }
+  const char* records() const { return block->data() + from; }
 };
+
+/// Records that a reader of chunks gets together if its filter selects one of them.
+struct ChunkPart {
+  std::string_view records;
+  bool is_selected{false};
+};
+/// `first` is a pack, or the first of `count` other records.
+ChunkPart take_whole(const char* first, std::uint64_t count, const StreamFilter& filter);
 
 class ChunkWalk {
  public:
@@ -28,7 +37,9 @@ class ChunkWalk {
   ChunkWalk(const CachedChunk& chunk, Position from, LogIndex entry = 0);
 
   bool at_end() const { return next_ == chunk_.end(); }
+  bool at_start() const { return next_ == chunk_.first; }
   Position next() const { return next_; }
+  Position end() const { return chunk_.end(); }
   const Block* block() const { return chunk_.block.get(); }
   /// The memory that the walk keeps beside its chunk.
   std::size_t own_bytes() const {

@@ -1,12 +1,11 @@
 #include "node/queues/stream/entry_pack.h"
 
-#include <zlib.h>
-
 #include <algorithm>
 #include <cstring>
 #include <functional>
 
 #include "base/bytes.h"
+#include "base/plumbing/crc32.h"
 
 namespace warren::broker {
 
@@ -21,11 +20,6 @@ enum PackFlags : std::uint8_t {
   kPackPredecessor = 4,
   kPackFenceLimit = 8,
 };
-
-std::uint32_t crc_of_entries(std::string_view data) {
-  return static_cast<std::uint32_t>(
-      crc32_z(0, reinterpret_cast<const Bytef*>(data.data()), data.size()));
-}
 
 std::string section_of(const EntryPack& pack) {
   std::string section(sizeof pack.records, '\0');
@@ -150,17 +144,18 @@ BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> e
       begin_carrier(kFixedBytes + reference.size() + id_bytes + values.size(), bytes, ms);
   char* at = body;
   for (const PublishedEntry& entry : entries) at += entry.bytes.copy(at, entry.bytes.size());
-  pack.crc = crc_of_entries({body, bytes});
+  pack.crc = crc32_of({body, bytes});
   append_native(*block, block->data(), {NativeFormat::stream_entries, section_of(pack)});
   return std::move(block);
 }
 
-BlockRef pack_of_simple_entries(std::string_view data, std::uint16_t count) {
+BlockRef pack_of_simple_entries(std::span<const std::string_view> data, std::uint16_t count,
+                                std::uint32_t crc, Millis ms) {
   EntryPack pack;
   pack.records = pack.entries = count;
   pack.unfiltered = true;
-  pack.crc = crc_of_entries(data);
-  return make_carrier(NativeFormat::stream_entries, section_of(pack), data, 0);
+  pack.crc = crc;
+  return make_carrier(NativeFormat::stream_entries, section_of(pack), data, ms);
 }
 
 BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms) {
@@ -173,7 +168,7 @@ BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms) {
     --rest.entries;
   }
   if (rest.entries == 0) return nullptr;
-  rest.crc = crc_of_entries(rest.data);
+  rest.crc = crc32_of(rest.data);
   return make_carrier(NativeFormat::stream_entries, section_of(rest), rest.data, ms);
 }
 
@@ -187,7 +182,7 @@ BlockRef pack_after(const EntryPack& pack, std::uint64_t skip, Millis ms) {
     if (!rest.ids.empty()) rest.ids.remove_prefix(sizeof(std::uint64_t));
     --rest.entries;
   }
-  rest.crc = crc_of_entries(rest.data);
+  rest.crc = crc32_of(rest.data);
   return make_carrier(NativeFormat::stream_entries, section_of(rest), rest.data, ms);
 }
 
@@ -196,7 +191,7 @@ BlockRef make_unlisted_pack(std::string_view data, std::uint16_t entries, std::u
   EntryPack pack;
   pack.records = records;
   pack.entries = entries;
-  pack.crc = crc_of_entries(data);
+  pack.crc = crc32_of(data);
   pack.any_value = true;
   return make_carrier(NativeFormat::stream_entries, section_of(pack), data, ms);
 }
@@ -237,8 +232,15 @@ std::optional<PackedEntry> take_entry(std::string_view& data) {
 
 BlockRef make_carrier(NativeFormat format, std::string_view section, std::string_view body,
                       Millis ms) {
-  auto [block, place] = begin_carrier(section.size(), body.size(), ms);
-  body.copy(place, body.size());
+  return make_carrier(format, section, std::span(&body, 1), ms);
+}
+
+BlockRef make_carrier(NativeFormat format, std::string_view section,
+                      std::span<const std::string_view> body, Millis ms) {
+  std::size_t bytes = 0;
+  for (const std::string_view part : body) bytes += part.size();
+  auto [block, place] = begin_carrier(section.size(), bytes, ms);
+  for (const std::string_view part : body) place += part.copy(place, part.size());
   append_native(*block, block->data(), {format, section});
   return std::move(block);
 }

@@ -52,9 +52,10 @@ std::optional<EntryPack> read_pack(const MessageView& record);
 BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> entries, Millis ms,
                    std::optional<std::uint64_t> predecessor = std::nullopt,
                    std::optional<std::uint64_t> fence_limit = std::nullopt);
-/// Returns a block with one pack without a reference, filter values or a time. Requires: `data` has
-/// `count` entries of one record each, back to back.
-BlockRef pack_of_simple_entries(std::string_view data, std::uint16_t count);
+/// Returns a block with one pack without a reference or filter values. Requires: the parts of
+/// `data` together have `count` entries of one record each, and the checksum `crc`.
+BlockRef pack_of_simple_entries(std::span<const std::string_view> data, std::uint16_t count,
+                                std::uint32_t crc, Millis ms);
 /// Returns a block with a pack of the entries whose ids are above `stored`; null if there are none.
 /// Requires: the pack has a reference.
 BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms);
@@ -83,5 +84,7 @@ std::optional<PackedEntry> take_entry(std::string_view& data);
 /// Returns a block with one record that has only a body and a native section.
 BlockRef make_carrier(NativeFormat format, std::string_view section, std::string_view body,
                       Millis ms);
+BlockRef make_carrier(NativeFormat format, std::string_view section,
+                      std::span<const std::string_view> body, Millis ms);
 
 }  // namespace warren::broker

@@ -73,7 +73,7 @@ QueueStats StreamQueue::stats() const {
   stats.ready = stats.persistent = index_->messages();
   stats.ready_bytes = stats.persistent_bytes = stats.stored_bytes = index_->bytes();
   stats.consumers = depth().consumers;
-  stats.memory_bytes = sizeof *this + index_->memory_bytes() + readers_.cache().memory_bytes();
+  stats.memory_bytes = sizeof *this + index_->memory_bytes() + readers_.memory_bytes();
   stats.idle_since = idle_since_;
   stats.progress = {index_->first_ms(), Stall::none, Parking::stream};
   stats.account.since_ms = opening_.wall_ms;

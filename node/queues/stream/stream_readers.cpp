@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "node/queues/stream/joined_chunks.h"
 
 namespace warren::broker {
 
@@ -27,7 +28,8 @@ StreamReaders::StreamReaders(std::string_view stream_name, const StreamIndex& in
     : stream_name_(stream_name),
       index_(index),
       counters_(counters),
-      cache_(kCacheBytes, memory, std::move(read_entry)) {}
+      cache_(kCacheBytes, memory, std::move(read_entry)),
+      hints_(index, memory) {}
 
 // ---- the readers --------------------------------------------------------------------------------
 
@@ -106,7 +108,9 @@ void StreamReaders::line_up(ServedReader& reader, Line* line) {
 /// yet or is not in memory, the result is the line in which the reader waits for it.
 StreamReaders::Line* StreamReaders::open_next(StreamReader& reader) {
   for (;;) {
-    LogIndex entry = reader.entry != 0 ? reader.entry : index_.following(reader.through);
+    LogIndex entry = reader.entry != 0
+                         ? reader.entry
+                         : hints_.following(reader.through, reader.filter, last_entry_);
     if (entry != 0)
       entry = std::max(entry, index_.first_entry());  // Retention may have dropped it.
     if (entry == 0 || entry > last_entry_ || has_failed_) return &lines_.at_end;
@@ -116,9 +120,9 @@ StreamReaders::Line* StreamReaders::open_next(StreamReader& reader) {
     if (chunk == nullptr) {
       reader.entry = entry;
       reader.missed_at = reader.wanted;
-      reader.next_run = {
-          cache_.request(probe, index_, probe == entry ? last_entry_ : probe, readers_.size()),
-          entry + 1};
+      reader.next_run = {cache_.request(probe, index_, probe == entry ? last_entry_ : probe,
+                                        readers_.size(), order_of(reader)),
+                         entry + 1};
       return &lines_.for_disc[probe];
     }
     const bool is_early = chunk->end() <= reader.wanted || chunk->ms < reader.since;
@@ -127,7 +131,12 @@ StreamReaders::Line* StreamReaders::open_next(StreamReader& reader) {
       continue;
     reader.entry = 0;
     reader.through = probe;
-    if (is_early) continue;
+    if (is_early) {
+      // A reader that wants only the chunk that it seeks needs no further run.
+      reader.next_run.due_at = std::max(reader.next_run.due_at, probe + 2);
+      continue;
+    }
+    if (!reader.filter.values.empty()) hints_.learn(probe, *chunk);
     reader.since = 0;
     const bool whole = reader.spec.stream_protocol && !reader.spec.again;
     reader.walk = {*chunk, whole ? chunk->first : std::max(chunk->first, reader.wanted), entry};
@@ -141,7 +150,13 @@ StreamReaders::Line* StreamReaders::open_next(StreamReader& reader) {
 void StreamReaders::request_next_run(StreamReader& reader) {
   const auto [first, due_at] = reader.next_run;
   if (reader.through >= due_at && reader.through < first && cache_.may_read_ahead(readers_.size()))
-    reader.next_run = {cache_.read_ahead(first, index_, last_entry_), first};
+    reader.next_run = {cache_.read_ahead(first, index_, last_entry_, order_of(reader)), first};
+}
+
+ChunkCache::Following StreamReaders::order_of(const StreamReader& reader) const {
+  return [this, &reader](LogIndex entry) {
+    return hints_.following(entry, reader.filter, last_entry_);
+  };
 }
 
 /// A reader keeps the chunk that was read for it, even if its turn comes after the cache drops it.
@@ -170,31 +185,72 @@ bool StreamReaders::on_read(LogIndex entry, SplitBytes record, const Result<void
   return true;
 }
 
-/// Returns the size of the record. Requires: the reader's chunk has messages left.
-std::size_t StreamReaders::give_next(StreamReader& reader) {
-  Delivery delivery;
+/// If the sink has no memory, the reader opens its chunk again later, and goes on at `from`.
+bool StreamReaders::has_memory_for(StreamReader& reader, const Delivery& delivery, Position from) {
+  const std::size_t size = delivery.message.record_size();
+  if (size < ConsumerSink::kSmallBytes || reader.sink->has_memory_for(size, delivery.block->get()))
+    return true;
+  reader.wanted = from;
+  reader.entry = reader.through;
+  reader.walk = {};
+  return false;
+}
+
+/// The delivery covers the positions from `from` up to the one that the reader wants now.
+void StreamReaders::hand_over(StreamReader& reader, Delivery& delivery, Position from) {
   delivery.holder = reader.spec.holder;
-  const Position from = reader.walk.next();
-  const bool chunks = reader.spec.stream_protocol;
-  const bool selected = chunks ? reader.walk.take_chunk(reader.filter, delivery)
-                               : reader.walk.take_message(reader.filter, stream_name_, delivery);
-  if (const std::size_t size = delivery.message.record_size();
-      selected && size >= ConsumerSink::kSmallBytes &&
-      !reader.sink->has_memory_for(size, delivery.block->get())) {
-    reader.wanted = from;  // The chunk is opened again when the sink has memory.
-    reader.entry = reader.through;
-    reader.walk = {};
-    return 0;
-  }
-  reader.wanted = reader.walk.next();
-  if (!selected) return delivery.message.record_size();
   // A reader of chunks learns how far the newest committed chunk is beyond this one's end.
-  if (chunks && index_.last_first() > delivery.position)
+  if (reader.spec.stream_protocol && index_.last_first() > delivery.position)
     delivery.delivery_count = static_cast<std::uint32_t>(
         std::min<Position>(index_.last_first() - delivery.position, UINT32_MAX));
   if (!reader.spec.no_ack) reader.held.add(held_at(delivery.position));
   (reader.spec.no_ack ? counters_.deliver_no_ack : counters_.deliver) += reader.wanted - from;
   reader.sink->deliver(delivery);
+}
+
+/// Returns the size of the record. Requires: the reader's chunk has messages left.
+std::size_t StreamReaders::give_next(StreamReader& reader) {
+  if (reader.walk.at_start() && hints_.rules_out(reader.through, reader.filter)) {
+    reader.wanted = std::exchange(reader.walk, {}).end();
+    return index_.mean_entry_bytes(reader.through);
+  }
+  if (reader.spec.stream_protocol && reader.walk.at_start())
+    if (const auto size = give_joined(reader)) return *size;
+  Delivery delivery;
+  const Position from = reader.walk.next();
+  const bool selected = reader.spec.stream_protocol
+                            ? reader.walk.take_chunk(reader.filter, delivery)
+                            : reader.walk.take_message(reader.filter, stream_name_, delivery);
+  if (selected && !has_memory_for(reader, delivery, from)) return 0;
+  reader.wanted = reader.walk.next();
+  if (selected) hand_over(reader, delivery, from);
+  return delivery.message.record_size();
+}
+
+/// As give_next(), for the open chunk together with cached ones that follow it. Returns nothing if
+/// that chunk must go alone.
+std::optional<std::size_t> StreamReaders::give_joined(StreamReader& reader) {
+  const Position from = reader.walk.next();
+  const CachedChunk* chunk = cache_.find(reader.through);
+  JoinedChunks joined(reader.spec.arguments, reader.filter, index_.next());
+  LogIndex last = 0;
+  for (LogIndex entry = reader.through; chunk != nullptr && joined.add(*chunk);) {
+    if (!reader.filter.values.empty()) hints_.learn(entry, *chunk);
+    last = std::exchange(entry, index_.following(entry));
+    chunk = entry != 0 && entry <= last_entry_ ? cache_.open(entry) : nullptr;
+  }
+  if (joined.count() < 2) return std::nullopt;
+  const BlockRef record = joined.make_record();
+  Delivery delivery;
+  delivery.position = joined.end() - 1;
+  delivery.message = MessageView(record->data());
+  delivery.block = &record;
+  if (!has_memory_for(reader, delivery, from)) return 0;
+  reader.wanted = joined.end();
+  reader.through = last;
+  reader.walk = {};
+  if (reader.old) request_next_run(reader);
+  hand_over(reader, delivery, from);
   return delivery.message.record_size();
 }
 
@@ -240,6 +296,7 @@ bool StreamReaders::serve(LogIndex committed, TurnBudget& turn) {
 }
 
 bool StreamReaders::shrink_if_idle() {
+  hints_.yield_memory();
   if (cache_.take_used()) return false;
   cache_.give_up_bodies();
   if (std::exchange(has_settled_, false))

@@ -4,12 +4,14 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
 
 #include "base/split_bytes.h"
 #include "node/queues/stream/chunk_cache.h"
+#include "node/queues/stream/filter_hints.h"
 #include "node/queues/stream/read_budget.h"
 #include "node/queues/stream/served_reader.h"
 #include "node/queues/stream/stream_index.h"
@@ -47,6 +49,7 @@ class StreamReaders {
   std::vector<HolderId> take_moved();
   ChunkCache& cache() { return cache_; }
   const ChunkCache& cache() const { return cache_; }
+  std::size_t memory_bytes() const { return cache_.memory_bytes() + hints_.memory_bytes(); }
   ReadBudget& budget() { return budget_; }
   const ReadBudget& budget() const { return budget_; }
 
@@ -82,7 +85,11 @@ class StreamReaders {
   Line* open_next(StreamReader& reader);
   void request_next_run(StreamReader& reader);
   Line* serve_one(StreamReader& reader, TurnBudget& turn);
+  ChunkCache::Following order_of(const StreamReader& reader) const;
+  std::optional<std::size_t> give_joined(StreamReader& reader);
   std::size_t give_next(StreamReader& reader);
+  bool has_memory_for(StreamReader& reader, const Delivery& delivery, Position from);
+  void hand_over(StreamReader& reader, Delivery& delivery, Position from);
 
   const std::string_view stream_name_;
   const StreamIndex& index_;
@@ -92,6 +99,7 @@ class StreamReaders {
   Lines lines_;
   ReaderList<MovedHook> moved_;
   ChunkCache cache_;
+  FilterHints hints_;
   ReadBudget budget_;
   LogIndex last_entry_{0};  ///< that is both committed and in the index, as of the last turn
   bool prefers_throttled_{false};

@@ -108,13 +108,19 @@ Result<StreamFilter> parse_stream_filter(const FieldTable& arguments, std::strin
 
 bool StreamFilter::passes(std::string_view properties) const {
   if (values.empty()) return true;
+  const std::string_view value = filter_value_of(properties);
+  if (value.empty()) return match_unfiltered;
+  return std::binary_search(values.begin(), values.end(), value, std::less<>());
+}
+
+std::string_view filter_value_of(std::string_view properties) {
   amqp::PropertiesScan scan;
-  if (!amqp::scan_properties(properties, scan)) return match_unfiltered;
+  if (!amqp::scan_properties(properties, scan)) return {};
   amqp::RawPair pair;
   for (std::string_view pairs = scan.headers; amqp::take_pair(pairs, pair);)
     if (pair.name == kFilterValue && pair.value.tag == 'S' && !pair.value.payload.empty())
-      return std::binary_search(values.begin(), values.end(), pair.value.payload, std::less<>());
-  return match_unfiltered;
+      return pair.value.payload;
+  return {};
 }
 
 }  // namespace warren::broker

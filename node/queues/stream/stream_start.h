@@ -54,6 +54,8 @@ struct StreamFilter {
   /// `properties` are the message's encoded properties.
   bool passes(std::string_view properties) const;
 };
+/// The header x-stream-filter-value of these encoded properties; empty if there is none.
+std::string_view filter_value_of(std::string_view properties);
 /// Errors: invalid_argument, naming the value.
 Result<StreamFilter> parse_stream_filter(const FieldTable& arguments,
                                          std::string_view stream = "a stream");

@@ -6,6 +6,7 @@
 
 #include "node/protocols/stream/access/entry_conversion.h"
 #include "node/queues/stream/entry_pack.h"
+#include "node/queues/stream/joined_chunks.h"
 #include "node/queues/stream/stream_requests.h"
 
 namespace warren::stream_protocol {
@@ -25,6 +26,8 @@ FieldTable reader_arguments(const ReadOptions& options) {
     case At::offset: start_at(value); break;
     case At::time: arguments.set(std::string(broker::kSinceMsArgument), value); break;
   }
+  arguments.set(std::string(broker::kJoinedBytesArgument),
+                static_cast<std::int64_t>(options.joined_bytes));
   if (options.filters.empty()) return arguments;
   arguments.set("x-stream-filter", FieldArray(options.filters.begin(), options.filters.end()));
   arguments.set("x-stream-match-unfiltered", options.match_unfiltered);

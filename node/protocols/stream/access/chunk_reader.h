@@ -23,6 +23,7 @@ struct ReadOptions {
   ReadFrom from;
   std::vector<std::string> filters;  ///< empty selects all chunks
   bool match_unfiltered{false};
+  std::size_t joined_bytes{0};  ///< the largest size to which old chunks may be joined
   // These appear in the lists of consumers.
   std::string tag, connection_name, user;
   std::uint64_t connection{0};

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/plumbing/crc32.h"
 #include "node/message/properties.h"
 #include "node/protocols/stream/access/legacy_entry.h"
 #include "node/queues/stream/pack_messages.h"
@@ -71,7 +72,9 @@ BlockRef pack_of_records(std::string_view records) {
     records.remove_prefix(record.record_size());
   }
   if (count == 0 || count > broker::kPackEntriesMax) return nullptr;
-  return broker::pack_of_simple_entries(data, static_cast<std::uint16_t>(count));
+  const std::string_view entries = data;
+  return broker::pack_of_simple_entries({&entries, 1}, static_cast<std::uint16_t>(count),
+                                        crc32_of(entries), 0);
 }
 
 }  // namespace warren::stream_protocol

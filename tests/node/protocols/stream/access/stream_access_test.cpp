@@ -545,6 +545,74 @@ TEST_F(StreamAccess, AChunkIsTheFrameAsItCame) {
   }
 }
 
+class LateChunks : public StreamAccess {
+ protected:
+  /// The newest messages are never joined.
+  void add_newest() { send("", std::vector<std::uint64_t>(256, 0), "newest"); }
+  const Subscriber& replay(std::size_t joined_bytes, const Texts& filters = {}) {
+    ReadOptions options;
+    options.from.at = At::first;
+    options.joined_bytes = joined_bytes;
+    options.filters = filters;
+    Subscriber& one = subscribe(options, 1'000);
+    one.reader.reset();
+    return one;
+  }
+};
+
+TEST_F(LateChunks, NeighboursArriveAsOneChunkWithAValidChecksum) {
+  for (const std::uint64_t id : {1, 3, 5}) send("", {id, id + 1});
+  publish({"a"});
+  publish({"b", "c"});
+  add_newest();
+  send("", {7});
+  send("", {8});
+  const Subscriber& reader = replay(1'000);
+  ASSERT_EQ(reader.offsets(), (Offsets{0, 6, 9, 265, 266}));
+  std::string joined;
+  for (const char* text : {"1", "2", "3", "4", "5", "6"}) joined += simple_entry(text);
+  EXPECT_EQ(reader.chunks[0].data, joined);
+  EXPECT_EQ(reader.chunks[0].entries, 6);
+  EXPECT_EQ(reader.chunks[1].entries, 3);
+  EXPECT_EQ(reader.chunks[0].wall_ms, host_.clock.wall_ms());
+  EXPECT_EQ(reader.chunks[0].committed_chunk_id, 266U);
+  for (const ReadChunk& chunk : reader.chunks)
+    EXPECT_EQ(chunk.crc,
+              crc32_z(0, reinterpret_cast<const Bytef*>(chunk.data.data()), chunk.data.size()));
+  EXPECT_EQ(replay(20).offsets(), (Offsets{0, 4, 6, 7, 9, 265, 266}));
+  EXPECT_EQ(replay(0).chunks.size(), 8U);
+}
+
+TEST_F(LateChunks, APauseASubEntryAndAFilterEachEndAJoinedChunk) {
+  for (const char* value : {"a", "a", "b", "a"}) send("", {1}, value);
+  host_.clock.advance(11);
+  send("", {1}, "a");
+  StreamHandle handle(link());
+  const std::string batch = sub_entry({"x"}, 0);
+  handle.publish("", std::vector<PublishedEntry>{{1, "a", batch, 1}}, {});
+  send("", {1}, "a");
+  add_newest();
+  EXPECT_EQ(replay(1'000).offsets(), (Offsets{0, 4, 5, 6, 7}));
+  EXPECT_EQ(replay(1'000, {"a"}).offsets(), (Offsets{0, 3, 4, 5, 6}));
+}
+
+TEST_F(LateChunks, ASecondReaderWithAFilterReadsOnlyItsChunksAndTheLastOne) {
+  for (int n = 0; n < 200; ++n) send("", {1}, n == 70 || n == 150 ? "rare" : "usual");
+  publish({"without a value"});
+  send("", {1}, "usual");
+  EXPECT_EQ(replay(0, {"usual"}).chunks.size(), 199U);
+  log_.read_count = 0;
+  EXPECT_EQ(replay(0, {"rare"}).offsets(), (Offsets{70, 150}));
+  EXPECT_EQ(log_.read_count, 4U);  // A reader also opens the chunk at which it starts.
+  EXPECT_EQ(replay(0, {"rare", ""}).offsets(), (Offsets{70, 150, 200}));
+  EXPECT_EQ(replay(0).chunks.size(), 202U);
+
+  EXPECT_GT(budget_.used(), 0U);
+  budget_.set_limit(0);
+  static_cast<ServedQueue&>(*queue_).shrink_if_idle();
+  EXPECT_EQ(budget_.used(), 0U);
+}
+
 TEST_F(StreamAccess, ReadersBeginWithAWholeChunk) {
   EXPECT_EQ(facts("x").first_chunk_id, -1);
   send("", {1, 2, 3});
