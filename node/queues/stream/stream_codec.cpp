@@ -20,7 +20,9 @@ enum ChunkFlags : std::uint8_t {
   kChunkHasReceipt = 16,
   kKnownChunkFlags = 31
 };
-constexpr char kFollowKind = 67, kReleaseKind = 69, kStreamReceiptKind = 70;
+constexpr char kFollowKind = 67, kReleaseKind = 69;
+/// 70 is a queue's sequenced record with ranked priorities, which a copy would take for a stream's.
+constexpr char kStreamReceiptKind = 71;
 /// The format of the messages after the header.
 constexpr std::uint8_t kRecords = 0;
 
