@@ -42,7 +42,7 @@ Result<void> check_extra_keys(Caller& caller, std::string_view exchange, std::st
                                 extra.size(), kExtraKeyStepsMax));
 }
 
-/// Such a node has every queue and binding whose declaration has been answered anywhere.
+/// Such a node has every binding that has been answered anywhere.
 bool has_lease_from_peers(Broker& broker) {
   return broker.catalogue().members().size() > 1 && !broker.env().lacks_majority() &&
          broker.env().freshness().is_current;
@@ -183,16 +183,18 @@ void MessageWriter::switch_unconfirmed() {
   routes_.clear();
 }
 
-/// A queue or binding may just have been created through another node. Without a lease, this node
-/// catches up at most ten times a second per route, so that a client whose messages are unroutable
-/// does not pay for a catch-up with each message.
+/// A queue or binding may just have been created through another node. This node catches up at most
+/// ten times a second per route, so that a client whose messages are unroutable does not pay for a
+/// catch-up with each message.
 bool MessageWriter::look_for_targets(const Attempt& attempt) {
   const Route& route = *route_;
   if (!route.reply_token.empty() || route.unreachable || &route == &own_route_) return false;
   constexpr Millis kEvery = 100;
   const Millis now = caller_.broker().steady_ms();
   if (!attempt.caught_up && route.empty_at != 0 && now - route.empty_at < kEvery) return false;
-  if (caller_.may_catch_up(attempt) && !has_lease_from_peers(caller_.broker())) {
+  // A lease does not cover a new queue, whose repeated or passive declaration is answered at once.
+  if (caller_.may_catch_up(attempt) &&
+      (exchange_.empty() || !has_lease_from_peers(caller_.broker()))) {
     route_ = nullptr;
     return true;
   }

@@ -452,7 +452,7 @@ TEST_F(OutageTest, ANameIsMissingOnlyIfTheClusterSaysSo) {
   }
 }
 
-TEST_F(OutageTest, OnlyANodeWithoutALeaseAsksTheClusterAboutUnroutableMessages) {
+TEST_F(OutageTest, OnlyANodeWithoutALeaseAsksTheClusterAboutMissingBindings) {
   node(1).env->behind.emplace();
   for (const bool has_lease : {true, false}) {
     node(1).env->has_lease = has_lease;
@@ -465,6 +465,16 @@ TEST_F(OutageTest, OnlyANodeWithoutALeaseAsksTheClusterAboutUnroutableMessages) 
     }
     EXPECT_EQ(node(1).env->catch_ups, has_lease ? 0 : 3);
   }
+}
+
+TEST_F(OutageTest, ANodeWithALeaseAsksTheClusterAboutAMessageForAnUnknownQueue) {
+  node(1).env->behind.emplace();
+  TestClient& publisher = client_on(1);
+  node(1).env->catch_ups = 0;
+  publisher.send(publish_frame(1, {"", "unknown", "m", true}));
+  settle();
+  EXPECT_EQ(publisher.receive().at(0).id(), amqp::BasicReturn::kId);
+  EXPECT_EQ(node(1).env->catch_ups, 1);
 }
 
 TEST_F(OutageTest, AReturningNodeKeepsTheDeliveriesThatNoOtherClientHasTaken) {
