@@ -48,6 +48,8 @@ void Redefinition::apply(Queue& queue, const metadata::SharedQueueDef& def,
   }
   queue.def_ = def;
   queue.apply_settings(std::move(settings));
+  // The type decides the place of returned messages, and may change while the settings stay equal.
+  queue.change([&queue] { queue.dispatcher_.settings_changed(false); });
   if (!metadata::is_remainder(*def)) return;
   queue.dispatcher_.state().auto_delete = false;
   // The proxies of a replicated queue would take a cancellation for the loss of its leader.

@@ -34,7 +34,6 @@ class QueueDeadLetters : public QueueTest {
   }
 };
 
-/// An auto-delete queue has lost its consumer, and still has a dead letter.
 TEST_F(QueueDeadLetters, EqualSettingsWakeOnlyAQueueWhoseTargetsMayHaveChanged) {
   const auto is_woken_by_equal_settings = [this](Queue& queue) {
     run();
@@ -46,6 +45,7 @@ TEST_F(QueueDeadLetters, EqualSettingsWakeOnlyAQueueWhoseTargetsMayHaveChanged) 
   EXPECT_TRUE(is_woken_by_equal_settings(make_kept()));
 }
 
+/// An auto-delete queue has lost its consumer, and still has a dead letter.
 class LingeringQueueTest : public QueueDeadLetters {
  protected:
   void SetUp() override {
