@@ -55,6 +55,7 @@ class OperatedFlowDraw {
       case Act::second_target: return add_second_target();
       case Act::send_back: delay_workers(target()).loses_messages_to_operator = true; return;
       case Act::stream_source:
+        flow().is_backed_up = true;
         return make_stream(source(), pick(prng_, {Fault::Kind::stop, Fault::Kind::crash}));
       case Act::stream_target: return make_stream(target(), Fault::Kind::crash);
       case Act::waiting_bind: return add_waiting_binds();
