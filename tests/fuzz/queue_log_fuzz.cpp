@@ -57,6 +57,7 @@ void codec_is_stable(std::string_view bytes) {
       }
       break;
     case codec::Kind::forget: (void)codec::decode_forget(bytes); break;
+    case codec::Kind::receipt: (void)codec::decode_receipt(bytes); break;
     case codec::Kind::settings: break;
     case codec::Kind::piece:
     case codec::Kind::last_piece:
