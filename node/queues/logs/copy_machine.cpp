@@ -78,6 +78,13 @@ class CollectedRows final : public replica::RowSink {
   std::vector<std::pair<std::string, std::optional<std::string>>> rows_;
 };
 
+/// A stream's sequence has the same kind as a queue's ranked messages without an origin.
+bool is_record_of_stream(std::string_view record) {
+  const broker::StreamRecord kind = broker::stream_record(record);
+  if (kind == broker::StreamRecord::sequence) return broker::decode_tracking(record).has_value();
+  return kind != broker::StreamRecord::none;
+}
+
 }  // namespace
 
 CopyMachine* sound_copy(replica::ReplicaNode& replica, metadata::QueueUid uid) {
@@ -119,8 +126,7 @@ void CopyMachine::apply(const replica::Command& command) {
 }
 
 void CopyMachine::apply_record(const replica::Command& command) {
-  if (!stream_ && broker::stream_record(command.body.bytes) != broker::StreamRecord::none)
-    become_stream();
+  if (!stream_ && is_record_of_stream(command.body.bytes)) become_stream();
   machine().apply(command);
   // The messages of a backlog may lie before those that have been compared.
   if (!stream_ && comparison_.is_begun && !broker::is_piece(command.body))

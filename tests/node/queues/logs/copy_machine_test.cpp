@@ -7,7 +7,9 @@
 #include <string>
 
 #include "cluster/replica/records.h"
+#include "node/message/message.h"
 #include "node/queues/queue/faults/unconfined_rows.h"
+#include "node/queues/queue/log_codec.h"
 #include "node/queues/stream/stream_codec.h"
 
 namespace warren::queue_logs {
@@ -79,6 +81,21 @@ TEST_F(CopyMachineTest, AnEmptyStreamIsCheckpointedAsAStream) {
   EXPECT_EQ(stored_.first_letters(), "s");
   reopen()->checkpoint(stored_);
   EXPECT_EQ(stored_.first_letters(), "s");
+}
+
+TEST_F(CopyMachineTest, RankedMessagesWithoutAnOriginAreNotTakenForAStream) {
+  const auto block = Block::make(100);
+  broker::RecordHeader header{};
+  header.flags = broker::kPersistent;
+  header.expiration_ms = broker::kNoExpiration;
+  broker::append_record(*block, header, "", "jobs", std::string_view("\x10\0\2", 3));
+  const std::string record =
+      broker::codec::encode_enqueue(1, 1, 0, {}, 0, {}, true) + std::string(block->bytes());
+  replica::Command command{.index = 2, .term = 1};
+  command.body.bytes = record;
+  const auto copy = make();
+  copy->apply(command);
+  EXPECT_EQ(copy->messages(), 1U);
 }
 
 TEST_F(CopyMachineTest, AFaultInARecordStopsTheMachineUntilItIsRestored) {
