@@ -30,6 +30,12 @@ class OutageTest : public GroupTest {
     publish(client_on(3), "q", "first");
     run();
   }
+  /// A node relies on its lease only if its catalogue has other members.
+  void record_members() {
+    for (const MemberId id : {1, 2, 3})
+      everywhere(metadata::PutMember{
+          {id, std::string(16, static_cast<char>('a' + id)), "rabbit@n" + std::to_string(id)}});
+  }
   void limit_room() {
     BrokerOptions options = broker(1).options();
     options.queue.share_bytes = 20'000;
@@ -453,6 +459,7 @@ TEST_F(OutageTest, ANameIsMissingOnlyIfTheClusterSaysSo) {
 }
 
 TEST_F(OutageTest, OnlyANodeWithoutALeaseAsksTheClusterAboutMissingBindings) {
+  record_members();
   node(1).env->behind.emplace();
   for (const bool has_lease : {true, false}) {
     node(1).env->has_lease = has_lease;
@@ -468,6 +475,7 @@ TEST_F(OutageTest, OnlyANodeWithoutALeaseAsksTheClusterAboutMissingBindings) {
 }
 
 TEST_F(OutageTest, ANodeWithALeaseAsksTheClusterAboutAMessageForAnUnknownQueue) {
+  record_members();
   node(1).env->behind.emplace();
   TestClient& publisher = client_on(1);
   node(1).env->catch_ups = 0;
