@@ -149,7 +149,7 @@ TEST(RestoreTest, ASliceThatIsCutOrChangedIsRefusedOrStillWhole) {
       }
     }
   }
-  EXPECT_EQ(decode_slice("\x04").error().code, Errc::unsupported);
+  EXPECT_EQ(decode_slice("\x05").error().code, Errc::unsupported);
 }
 
 class ServedContentsTest : public QueueTest {
