@@ -288,3 +288,16 @@ def test_a_restarted_federation_link_repeats_nothing(bed, uri):
         until(lambda: ready(watcher, "work") >= min(before + 500, count), "further messages", pause=0.001)
     until(lambda: sum(column(bed, "n1", "messages").values()) == ready(watcher, "work"), "an empty upstream")
     eq(ready(watcher, "work"), count)
+
+
+@case(1, env=PLUGINS, second_site=1, weight=8, oracle=False)
+def test_a_switchover_gives_a_full_queue_the_messages_of_its_link_once(bed):
+    fan_out(bed, "down")
+    federate(bed)
+    fill(bed, "n1", "", 5, exchange="up")
+    await_lengths(bed, "n1", work=5, log=5, full=2)
+    follow(bed, "s1", ("n1",))
+    caught_up(bed, "s1")
+    standby(bed, "s1", "switchover")
+    eq(sorted(column(bed, "s1", "messages").values()), [0, 5, 5, 5])
+    eq(bed.drain("s1", "full"), numbers(5))
