@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <deque>
+#include <set>
+#include <utility>
 
 #include "base/bound.h"
 #include "node/protocols/mqtt/mqtt.h"
@@ -253,10 +255,26 @@ class Run {
     await_clients(api_users_);
     const auto& deliveries = scene_.history.deliveries;
     world_.run(world_.now() + length);
-    admin_.await("clients-finish", [&] {
-      const bool is_silent = deliveries.empty() || deliveries.back().at + length < world_.now();
-      return is_silent ? "" : "the deliveries do not end";
-    });
+    const auto is_silent = [&] {
+      return deliveries.empty() || deliveries.back().at + length < world_.now();
+    };
+    // A worker that acknowledges on a timer may need minutes for a backlog.
+    constexpr Millis kRoundMs = 60'000;
+    constexpr int kRounds = 10;
+    for (int round = 0; round < kRounds; ++round) {
+      const std::size_t finished = count_finished_jobs();
+      if (site_.run_until(kRoundMs, is_silent)) return;
+      if (count_finished_jobs() == finished) break;
+    }
+    throw Violation{"clients-finish", "the deliveries do not end"};
+  }
+
+  /// A message that is delivered again and again counts once.
+  std::size_t count_finished_jobs() const {
+    std::set<std::pair<QueueId, MessageId>> jobs;
+    for (const Delivery& delivery : scene_.history.deliveries)
+      if (delivery.is_final()) jobs.emplace(delivery.queue, delivery.message);
+    return jobs.size();
   }
 
   Verdict finish() {
