@@ -51,6 +51,14 @@ def process_state(pid):
         return "X"
 
 
+def holds_files(pid):
+    """Whether a thread of the process has yet to end. Its arguments vanish before its files are closed."""
+    try:
+        return process_state(pid) not in "ZX" or len(os.listdir(f"/proc/{pid}/task")) > 1
+    except OSError:
+        return False
+
+
 def why_not():
     """Why this machine cannot hold a cluster; empty when it can."""
     if os.geteuid() != 0:
@@ -201,8 +209,9 @@ class Host:
 
     def kill(self):
         """kill -9 of the node; returns when it is gone."""
+        pids = self.servers()
         sent = self.signal(signal.SIGKILL)
-        self.wait_gone(10)
+        self.wait_gone(10, pids)
         return sent
 
     def stop(self, timeout=20):
@@ -216,9 +225,10 @@ class Host:
             self.kill()
             return False
 
-    def wait_gone(self, timeout=20):
+    def wait_gone(self, timeout=20, pids=()):
         deadline = time.monotonic() + timeout
-        while self.servers() or self.answers():  # the kernel closes the sockets a little later
+        # The kernel closes the sockets and releases the locks a little later.
+        while self.servers() or self.answers() or any(map(holds_files, pids)):
             if time.monotonic() > deadline:
                 raise ClusterError(f"the node on {self.name} still runs after {timeout} s")
             time.sleep(0.02)
