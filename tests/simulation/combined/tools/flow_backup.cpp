@@ -1,7 +1,6 @@
 // It follows node/ctl/backup/cluster_reader.cpp, and lets the tool's own classes choose the order.
 #include <algorithm>
 #include <map>
-#include <ranges>
 
 #include "base/json_text.h"
 #include "base/plumbing/json_reader.h"
@@ -146,8 +145,8 @@ class FlowBackupTaker final : public ApiUser {
           if (to == from) continue;
           const bool is_left_out =
               has_number(transfers.receipts(to), uid, number.tenure, number.number);
-          const bool is_saved =
-              std::ranges::count(readers[to]->positions | std::views::values, id) != 0;
+          const bool is_saved = std::ranges::any_of(
+              readers[to]->positions, [id = id](const auto& saved) { return saved.second == id; });
           if (is_saved && !is_left_out && must_arrive_once(id))
             throw Violation{"restore-repeats-nothing",
                             fmt::format("message {} at position {}", id, p)};
