@@ -12,8 +12,6 @@ namespace {
 
 /// The newest messages keep their chunks, whose offsets the stream's statistics name.
 constexpr Bound<Position> kUnjoinedMessages{"newest messages that are not joined", 256, 1};
-/// A client shows the time of a chunk for each of its messages.
-constexpr Millis kJoinedSpanMs = 10;
 /// Records are converted in one step of the event loop, whereas entries are only copied.
 constexpr std::uint32_t kJoinedRecordsMax = 512, kJoinedPackEntriesMax = 4096;
 constexpr std::int64_t kJoinedChunkBytesMax = 256 << 10;
@@ -40,8 +38,8 @@ bool JoinedChunks::may_follow(const CachedChunk& chunk, bool is_packed) const {
       std::uint64_t{messages_} + chunk.count >
           (is_packed ? kJoinedPackEntriesMax : kJoinedRecordsMax))
     return false;
-  return parts_.empty() ||
-         (chunk.first == end() && is_packed == is_packed_ && chunk.ms - ms_ <= kJoinedSpanMs);
+  // A client shows the time of a chunk for each of its messages.
+  return parts_.empty() || (chunk.first == end() && is_packed == is_packed_ && chunk.ms == ms_);
 }
 
 bool JoinedChunks::add(const CachedChunk& chunk) {

@@ -585,7 +585,7 @@ TEST_F(LateChunks, NeighboursArriveAsOneChunkWithAValidChecksum) {
 
 TEST_F(LateChunks, APauseASubEntryAndAFilterEachEndAJoinedChunk) {
   for (const char* value : {"a", "a", "b", "a"}) send("", {1}, value);
-  host_.clock.advance(11);
+  host_.clock.advance(1);
   send("", {1}, "a");
   StreamHandle handle(link());
   const std::string batch = sub_entry({"x"}, 0);
