@@ -71,8 +71,8 @@ struct Patterns::Compiled {
   bool gave_up{false};  ///< once: from then on it gets few steps, or thousands of names would take seconds
 };
 
-/// What every match of this owner shares. The first match makes it, because its stack costs a system
-/// call, and many owners never match anything.
+/// All matches of one owner share this state. The first match creates it, because its stack costs a
+/// system call, and many owners never match anything.
 struct Patterns::Machine {
   pcre2_match_context* context{pcre2_match_context_create(nullptr)};
   pcre2_match_data* match{pcre2_match_data_create(1, nullptr)};
