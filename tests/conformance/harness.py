@@ -220,6 +220,11 @@ def until(probe, what="condition", timeout=60.0, pause=0.02):
         time.sleep(pause)
 
 
+def await_log(node, piece, since=0):
+    """A thread writes the log, so a line can appear after the client has seen its effect."""
+    until(lambda: piece in node.log_text()[since:], f"{piece!r} in the log", 30)
+
+
 def count(ch, queue):
     """Ready messages by passive declare."""
     return ch.declare(queue, passive=True).message_count

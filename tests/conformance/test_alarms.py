@@ -9,7 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import amqp_wire
-from harness import WaitTimeout, case, closes_connection, eq, has, match, until, until_count
+from harness import WaitTimeout, await_log, case, closes_connection, eq, has, match, until, until_count
 
 
 class Alarm:
@@ -211,7 +211,7 @@ def test_alarms_show_in_status_checks_and_log(env):
         eq(done.rc, 69)
         match(done.out + done.err, r"(?i)memory")
         eq(env.ctl("check_alarms", tool="rabbitmq-diagnostics", check=False).rc, 69)
-        has(env.node.log_text()[seen:], "resource limit alarm set on node")
+        await_log(env.node, "resource limit alarm set on node", seen)
     eq(env.ctl("check_local_alarms", tool="rabbitmq-diagnostics").rc, 0)
     until(lambda: "alarm cleared" in env.node.log_text()[seen:], "log line about the cleared alarm")
     status = json.loads(env.ctl("--silent", "--formatter", "json", "cluster_status").out)

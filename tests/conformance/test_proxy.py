@@ -8,7 +8,7 @@ import time
 
 import amqp_wire
 import node as node_mod
-from harness import case, closes_connection, eq, has, until
+from harness import await_log, case, closes_connection, eq, until
 
 BINARY = b"\r\n\r\n\0\r\nQUIT\n"
 
@@ -71,7 +71,7 @@ def test_CON_36_addresses_of_the_header_are_the_clients(env):
         eq(rows[str(4001 + n)][0], host)
     if not env.oracle:
         eq(rows["4001"][2], "10.1.2.3:4001 -> 10.9.8.7:5672")
-    has(node.log_text(), "10.1.2.3:4001 -> ")
+    await_log(node, "10.1.2.3:4001 -> ")
     eq(len(rows), len(kept))
     node.stop()
 

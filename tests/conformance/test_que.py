@@ -1,7 +1,7 @@
 """Queues, on one node."""
 
 from amqp_wire import Typed
-from harness import (ChannelClosed, bodies, case, closes_channel, closes_connection, count, drain,
+from harness import (ChannelClosed, await_log, bodies, case, closes_channel, closes_connection, count, drain,
                      eq, has, match, until, until_count)
 from remote_queues import LOCAL
 
@@ -785,7 +785,7 @@ def test_QUE_06_a_transient_backlog_waits_on_disc(env):
         ch.publish("", q, b"%06d" % i + b"." * size)
     ch.sync()
     until(lambda: on_disc() > total * size // 2, "pages of half the backlog")
-    assert "paged out" in node.log_text()
+    await_log(node, "paged out")
     ch.consume(q, no_ack=True)
     for i in range(total):
         eq(ch.delivery().body[:6], b"%06d" % i)

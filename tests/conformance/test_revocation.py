@@ -6,7 +6,7 @@ import ssl
 import time
 
 from authority import Authority
-from harness import case, eq, has, until
+from harness import await_log, case, eq, until
 from node import free_port
 
 
@@ -106,9 +106,9 @@ def test_a_new_list_takes_effect_without_a_restart_and_a_broken_one_changes_noth
     path = site.issuer.publish(site.lists, form="DER")
     until(lambda: not site.admits("stolen"), "the refusal", 30)
     path.write_bytes(path.read_bytes()[:-9])
-    until(lambda: "holds no complete list" in site.node.log_text(), "the warning", 30)
+    await_log(site.node, "holds no complete list")
     eq([site.admits("good"), site.admits("stolen")], [True, False])
-    has(site.node.log_text(), "certificate revoked")
+    await_log(site.node, "certificate revoked")
     eq(site.states(), ["in_force", "unreadable"])
     site.await_verdict("cannot be read")
     site.issuer.publish(site.lists, is_outdated=True)
@@ -123,7 +123,7 @@ def test_a_failed_download_stops_no_start_and_a_delta_list_hides_no_base(env):
     (site.lists / "issuer.pem").write_text("")
     site.start()
     eq(site.admits("good"), False)
-    has(site.node.log_text(), "starts without some lists")
+    await_log(site.node, "starts without some lists")
     site.issuer.revoke("stolen")
     site.issuer.publish(site.lists)
     site.issuer.publish_empty_delta(site.lists)
@@ -140,5 +140,5 @@ def test_an_expired_certificate_cannot_resume_its_session(env):
     site.issuer.issue("brief", ends=time.time() + 15)
     eq([site.admits("brief"), site.admits("brief")], [True, True])
     until(lambda: not site.admits("brief"), "the refusal", 45)
-    has(site.node.log_text(), "certificate has expired")
+    await_log(site.node, "certificate has expired")
     site.node.stop()
