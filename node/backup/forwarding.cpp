@@ -4,6 +4,7 @@
 #include "base/uri.h"
 #include "node/access/patterns.h"
 #include "node/backup/json_fields.h"
+#include "node/broker/routing/federation_upstream.h"
 
 namespace warren::backup {
 namespace {
@@ -83,17 +84,14 @@ void Forwarding::add_shovel(const json::value& from, const std::string& queue,
       shovels_[{source, queue}].push_back({target, exchange, key});
 }
 
-/// The queue of an exchange link is called "federation: X -> CLUSTER:VHOST:EXCHANGE".
 std::vector<Forwarding::Destination> Forwarding::federated_from(const Name& source) {
   const auto& [vhost, queue] = source;
   std::vector<Destination> destinations;
   for (auto [at, end] = downstreams_.equal_range(vhost); at != end; ++at) {
     const Downstream& link = at->second;
-    const std::string vhost_part = ":" + link.vhost + ":";
-    const std::size_t found = queue.find(vhost_part);
-    if (queue.starts_with("federation: ") && found != std::string::npos)
-      destinations.push_back({link.vhost, queue.substr(found + vhost_part.size()), std::nullopt});
-    else if (link.upstream_queue == queue)
+    for (std::string& fed : broker::routing::exchanges_federated_from(vhost, queue, link.vhost))
+      destinations.push_back({link.vhost, std::move(fed), std::nullopt});
+    if (link.upstream_queue == queue)
       destinations.push_back({link.vhost, "", std::nullopt});
     else if (queues_.contains({link.vhost, queue}))
       destinations.push_back({link.vhost, "", queue});

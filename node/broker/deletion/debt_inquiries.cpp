@@ -10,6 +10,7 @@
 #include "node/broker/deletion/route_losses.h"
 #include "node/broker/deletion/route_sources.h"
 #include "node/broker/obeyed_settings.h"
+#include "node/broker/routing/federation_upstream.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
@@ -103,12 +104,6 @@ void repeat_later(Broker& broker, std::vector<std::function<void()>>& line, meta
   });
 }
 
-/// The name of an exchange link's queue has the downstream vhost unless that is its own.
-bool may_be_upstream_of(const metadata::QueueDef& def, const std::string& vhost) {
-  return def.arguments.find("x-internal-purpose") != nullptr &&
-         (def.vhost == vhost || def.name.find(':' + vhost + ':') != std::string::npos);
-}
-
 Millis last_failover_of(const Broker& broker) {
   const auto& recent = broker.failovers().recent();
   return recent.empty() ? 0 : recent.front().wall_ms;
@@ -176,7 +171,8 @@ bool DebtInquiries::has_unserved_source(const metadata::DeleteQueue& deletion) c
   const auto is_source = [&](metadata::QueueUid uid) {
     const metadata::QueueDef* const def = broker_.catalogue().find_queue(uid);
     if (def == nullptr || uid == deletion.uid) return false;
-    if (may_be_upstream_of(*def, deletion.vhost)) return true;
+    for (const auto& fed : routing::exchanges_federated_from(def->vhost, def->name, deletion.vhost))
+      if (routes.may_carry_from(broker_, fed)) return true;
     if (def->vhost != deletion.vhost) return false;
     if (def->delays) return routes.may_carry_from(broker_, def->name);
     return routes.may_carry_letters_of(broker_, *def,

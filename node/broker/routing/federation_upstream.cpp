@@ -13,6 +13,19 @@ std::optional<std::string> text_field_of(const FieldTable& table, std::string_vi
 
 }  // namespace
 
+/// The name is "federation: X -> CLUSTER:VHOST:EXCHANGE". It lacks the queue's own virtual host.
+std::vector<std::string> exchanges_federated_from(std::string_view queue_vhost,
+                                                  std::string_view queue,
+                                                  const std::string& vhost) {
+  std::vector<std::string> exchanges;
+  if (!queue.starts_with("federation: ")) return exchanges;
+  const std::string separator = queue_vhost == vhost ? ":" : ":" + vhost + ":";
+  for (std::size_t at = queue.find(separator, queue.find(" -> ")); at != std::string_view::npos;
+       at = queue.find(separator, at + 1))
+    exchanges.emplace_back(queue.substr(at + separator.size()));
+  return exchanges;
+}
+
 FederationUpstreamMatcher::FederationUpstreamMatcher(const metadata::ExchangeDef& def)
     : downstream_name_(text_field_of(def.arguments, "x-downstream-name")),
       downstream_vhost_(text_field_of(def.arguments, "x-downstream-vhost")) {

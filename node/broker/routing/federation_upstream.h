@@ -7,12 +7,18 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/broker/routing/fanout.h"
 
 namespace warren::broker::routing {
 
 inline constexpr std::string_view kFederationUpstreamType = "x-federation-upstream";
+
+/// The exchanges of `vhost` that may be fed from this queue, if it is the queue of an exchange link
+/// within the cluster. Each part of the queue's name may contain colons, so there can be several.
+std::vector<std::string> exchanges_federated_from(std::string_view queue_vhost,
+                                                  std::string_view queue, const std::string& vhost);
 
 class FederationUpstreamMatcher final : public Matcher {
  public:

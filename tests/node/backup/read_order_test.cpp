@@ -69,6 +69,20 @@ TEST(Forwarding, FollowsFederationBetweenVirtualHosts) {
   EXPECT_TRUE(forwarding.targets_of({"down", "jobs"}).empty());
 }
 
+TEST(Forwarding, FollowsFederationBetweenExchangesOfOneVirtualHost) {
+  const auto definitions = boost::json::parse(R"({
+    "queues": [{"vhost": "v", "name": "news"}],
+    "exchanges": [{"vhost": "v", "name": "to:x", "type": "fanout"}],
+    "bindings": [{"vhost": "v", "source": "to:x", "destination": "news",
+                  "destination_type": "queue", "routing_key": ""}],
+    "parameters": [{"vhost": "v", "component": "federation-upstream", "name": "u",
+                    "value": {"uri": "amqp:///v", "exchange": "from"}}]})");
+  Forwarding forwarding(definitions, {});
+  EXPECT_TRUE((forwarding.targets_of({"v", "federation: from -> c:1:to:x"}) ==
+               std::set<QueueName>{{"v", "news"}}));
+  EXPECT_TRUE(forwarding.targets_of({"v", "federation: from:to:x -> c"}).empty());
+}
+
 TEST(ReadOrder, AChainIsReadFromItsSourceInEachRound) {
   ReadOrder order;
   order.update({{"/", "a"}, {"/", "b"}, {"/", "c"}}, [](const QueueName& queue) {

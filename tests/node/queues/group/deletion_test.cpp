@@ -186,6 +186,25 @@ TEST_F(SealedDeletionTest, AQueueWithoutALeaderDelaysNoDeletionOfAQueueThatItCan
   EXPECT_FALSE(is_listed("unrelated"));
 }
 
+TEST_F(SealedDeletionTest, ALinksQueueWithoutALeaderKeepsOnlyTheQueuesThatItFeeds) {
+  queue_on(2, "unrelated");
+  auto& client = client_on(2);
+  amqp::QueueBind binding;
+  binding.queue = "target";
+  binding.exchange = "amq.fanout";
+  client.send(1, binding);
+  run();
+  metadata::QueueDef upstream = *broker(2).catalogue().find_queue(uid_);
+  upstream.name = "federation: from -> cluster:amq.fanout";
+  upstream.uid = next_uid_++;
+  upstream.arguments = {};
+  upstream.arguments.set("x-internal-purpose", FieldValue("federation"));
+  everywhere(metadata::DeclareQueue{std::move(upstream)});
+  delete_through(2, "unrelated", {.empty = true});
+  EXPECT_TRUE(deletion_ && deletion_->result);
+  expect_target_to_stay();
+}
+
 TEST_F(SealedDeletionTest, ARemainderIsSealedBeforeItEnds) {
   const QueueDebts& debts = broker(1).queue_deleter().debts();
   everywhere(debts.deletion_of(*broker(1).catalogue().find_queue(uid_), true));
