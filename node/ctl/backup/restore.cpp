@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/plumbing/hashes.h"
 #include "base/plumbing/json_reader.h"
 #include "base/text.h"
 #include "cluster/transport/calls/packed_text.h"
@@ -24,13 +23,13 @@
 #include "node/ctl/backup/message_loader.h"
 #include "node/ctl/backup/mqtt_state.h"
 #include "node/ctl/backup/restore_forecast.h"
+#include "node/ctl/backup/restore_targets.h"
 #include "node/ctl/backup/slice_prefetch.h"
 
 namespace warren::ctl {
 namespace {
 
 constexpr Millis kDefinitionsMs = 600'000;
-constexpr std::size_t kMostRefusalsShown = 10;
 /// After this time, the queues of an interrupted restore have probably been put to use.
 constexpr std::uint64_t kResumeWithinMs = std::uint64_t{24} * 3600 * 1000;
 
@@ -72,29 +71,17 @@ class Restore {
   Result<> carry_out(backup::InputFile& file, backup::FrameReader& frames);
 
  private:
-  struct Queue {
-    const backup::QueueSummary* saved;
-    std::uint32_t number;
-    LoadTarget target;
-    bool exists{false};
-    std::string refusal{};
-  };
+  using Queue = RestoreTargets::Queue;
 
   Result<> make_plan(const json::value& live);
-  Result<> find_targets(const ClusterCatalogue& catalogue);
   Result<> foresee(const json::value& live, const ClusterCatalogue& catalogue,
                    backup::InputFile& file, backup::FrameReader& frames);
-  bool is_unused(const Queue& queue) const;
-  std::vector<RestoreForecast::Load> forecast_loads() const;
-  void judge(Queue& queue, const ClusterCatalogue& catalogue) const;
-  Result<> refusals() const;
   Result<json::value> import(const json::value& definitions, bool dry_run);
   json::object place_of(const json::value& saved) const;
   Result<> start_shovels();
   Result<> load_receipts(const ClusterCatalogue& catalogue);
   Result<> restore_all(backup::InputFile& file, backup::FrameReader& frames);
   Result<> load_messages(backup::InputFile& file, backup::FrameReader& frames);
-  static backup::Volume missing_volume(const Queue& queue);
   void report();
 
   Context& context_;
@@ -105,14 +92,10 @@ class Restore {
   MessageLoader loader_;
   RestoreForecast forecast_;
   backup::RestorePlan plan_;
-  json::value changes_;                                  ///< the dry run of the import
-  std::map<backup::QueueName, std::string> endangered_;  ///< queues that would lose live messages
-  std::vector<Queue> queues_;                            ///< in the order of loading
-  std::optional<backup::RestoredTransfers> transfers_;   ///< unless the cluster lacks the flag
-  std::string key_;  ///< names this file and these targets in the cluster
-  std::string run_;  ///< names this attempt and those that it continues
-  bool resumed_{false};
-  bool continues_{false};    ///< it resumes so soon that the targets may hold messages
+  json::value changes_;                                 ///< the dry run of the import
+  std::optional<backup::RestoredTransfers> transfers_;  ///< unless the cluster lacks the flag
+  RestoreAttempt attempt_;
+  RestoreTargets targets_{invocation_, attempt_, loader_, forecast_};
   std::uint64_t now_ms_{0};  ///< the cluster's time
   std::uint64_t loaded_{0}, loaded_before_{0};
 };
@@ -131,67 +114,18 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   const auto live = link_.call("export_definitions", {}, {}, kDefinitionsMs);
   if (!live) return live.error();
   if (auto planned = make_plan(*live); !planned) return planned;
-  std::string identity = summary_.header.id;
-  const auto declared = backup::declared_objects(*live);
-  for (const auto& [number, name] : plan_.targets) {
-    identity += fmt::format(" {} {} {}{}", number, name.vhost.size(), name.vhost, name.name);
-    queues_.push_back({&summary_.queues[number], number, {name}, declared.contains(name)});
-  }
-  // Expired and due messages move on as soon as they are loaded, so their targets come first. A
-  // backup has sources before their targets. A stream keeps its offsets only while it is empty.
-  std::ranges::reverse(queues_);
-  std::ranges::stable_sort(queues_, {}, [](const Queue& queue) {
-    return queue.saved->queue.type == "stream" ? 0 : queue.target.name.delayed ? 2 : 1;
-  });
-  // Every release must compute the same key and sources, so that it can finish another's restore.
-  key_ = fmt::format("{:016x}", fnv1a_64(identity));
-  const auto catalogue = read_catalogue(link_, key_);
+  attempt_.key = targets_.plan(summary_, plan_, *live);
+  const auto catalogue = read_catalogue(link_, attempt_.key);
   if (!catalogue) return catalogue.error();
   if (auto able = check_can_restore(catalogue->facts); !able) return able;
-  run_ = backup::text_field(catalogue->facts, "run");
-  resumed_ = !run_.empty() && !invocation_.flag("start_over");
+  attempt_.run = backup::text_field(catalogue->facts, "run");
+  attempt_.is_resumed = !attempt_.run.empty() && !invocation_.flag("start_over");
   now_ms_ = number_in(catalogue->facts, "now_ms");
-  continues_ = resumed_ && now_ms_ < beginning_of_run(run_) + kResumeWithinMs;
-  if (!resumed_) run_ = fmt::format("{}-{}", now_ms_, backup::new_backup_id());
-  if (auto found = find_targets(*catalogue); !found) return found;
-  if (auto foreseen = foresee(*live, *catalogue, file, frames); !foreseen) return foreseen;
-  for (Queue& queue : queues_) judge(queue, *catalogue);
-  return {};
-}
-
-Result<> Restore::find_targets(const ClusterCatalogue& catalogue) {
-  std::vector<LoadTarget*> targets;
-  for (Queue& queue : queues_) {
-    if (queue.saved->messages == 0) continue;
-    const auto found = catalogue.queues.find(queue.target.name);
-    queue.target.uid = found != catalogue.queues.end() ? found->second.uid : 0;
-    queue.target.source = fnv1a_64(fmt::format("{} {}", run_, queue.number)) >> 1 | 1;
-    queue.target.restore = key_;
-    targets.push_back(&queue.target);
-  }
-  if (auto asked = loader_.ask(targets); !asked) return asked;
-  for (Queue& queue : queues_)
-    queue.target.unused_at =
-        is_unused(queue) ? std::optional(queue.target.published) : std::nullopt;
-  return {};
-}
-
-/// Whether the target is known to hold only messages of this restore.
-bool Restore::is_unused(const Queue& queue) const {
-  if (queue.saved->messages == 0) return false;  // the target has not been asked
-  if (queue.target.held == 0) return true;
-  std::uint64_t loaded = 0, from = 1;  // a part that has been begun counts in full
-  for (const backup::QueuePart& part : queue.saved->parts)
-    if (std::exchange(from, part.next) < queue.target.next) loaded += part.messages;
-  return continues_ && !invocation_.flag("append") && queue.target.held <= loaded;
-}
-
-std::vector<RestoreForecast::Load> Restore::forecast_loads() const {
-  std::vector<RestoreForecast::Load> loads;
-  loads.reserve(queues_.size());
-  for (const Queue& queue : queues_)
-    loads.push_back({queue.saved, queue.target.name, missing_volume(queue), is_unused(queue)});
-  return loads;
+  attempt_.continues =
+      attempt_.is_resumed && now_ms_ < beginning_of_run(attempt_.run) + kResumeWithinMs;
+  if (!attempt_.is_resumed) attempt_.run = fmt::format("{}-{}", now_ms_, backup::new_backup_id());
+  if (auto found = targets_.find(*catalogue); !found) return found;
+  return foresee(*live, *catalogue, file, frames);
 }
 
 Result<> Restore::foresee(const json::value& live, const ClusterCatalogue& catalogue,
@@ -200,63 +134,17 @@ Result<> Restore::foresee(const json::value& live, const ClusterCatalogue& catal
   if (!changes) return changes.error();
   changes_ = std::move(*changes);
   std::set<backup::QueueName> stores = catalogue.exchange_stores();
-  for (const Queue& queue : queues_)
+  for (const Queue& queue : targets_.queues())
     if (queue.target.name.delayed) stores.insert(queue.target.name);
   forecast_.set_definitions(live, plan_.definitions, array_in(changes_, "limits"),
                             std::move(stores));
-  const std::vector<RestoreForecast::Load> loads = forecast_loads();
+  const std::vector<RestoreForecast::Load> loads = targets_.forecast_loads();
   if (auto counted = forecast_.count(loads, file, frames, now_ms_); !counted) return counted;
   // Only a queue itself can tell its live messages from the dead letters of an earlier attempt.
-  auto endangered = forecast_.endangered(loads, !continues_);
+  auto endangered = forecast_.endangered(loads, !attempt_.continues);
   if (!endangered) return endangered.error();
-  endangered_ = std::move(*endangered);
+  targets_.judge(catalogue, std::move(*endangered));
   return {};
-}
-
-void Restore::judge(Queue& queue, const ClusterCatalogue& catalogue) const {
-  if (queue.saved->messages == 0) return;
-  const auto live = catalogue.queues.find(queue.target.name);
-  const std::string& type = queue.saved->queue.type;
-  const bool appends = invocation_.flag("append");
-  const RestoreForecast::Outcome& outcome = forecast_.outcome(queue.target.name);
-  const bool needs_inert = option_of(invocation_, "as") && !(appends && queue.exists);
-  if (queue.exists && live == catalogue.queues.end())
-    queue.refusal = queue.target.name.delayed ? "exists, and neither delays nor deduplicates"
-                                              : "is not durable";
-  else if (queue.exists && (live->second.type == "stream") != (type == "stream"))
-    queue.refusal =
-        fmt::format("has the type {}, and the type {} in the backup", live->second.type, type);
-  else if (queue.target.held > 0 && !continues_ && !appends)
-    queue.refusal = "holds " + count_text(queue.target.held, "message");
-  else if (needs_inert && outcome.may_lose)
-    queue.refusal = "exists and is not inert, so restored messages could leave it";
-}
-
-Result<> Restore::refusals() const {
-  std::string text;
-  std::size_t count = 0;
-  const std::size_t most = invocation_.flag("dry_run") ? SIZE_MAX : kMostRefusalsShown;
-  std::map<backup::QueueName, std::string> refused = endangered_;
-  for (const Queue& queue : queues_)
-    if (!queue.refusal.empty()) refused[queue.target.name] = queue.refusal;
-  if (refused.empty()) return {};
-  for (const auto& [name, why] : refused)
-    if (++count <= most) text += fmt::format("{} {}\n", describe(name), why);
-  if (count > most) text += fmt::format("and {} more; --dry-run shows all\n", count - most);
-  if (std::ranges::all_of(queues_, [](const Queue& queue) { return queue.refusal.empty(); }))
-    return make_error(Errc::conflict,
-                      text +
-                          "Nothing was changed, because a restore never removes live messages. "
-                          "Consume them or raise the limit, or use --queue NAME --as NEW_NAME to "
-                          "restore an inert copy. A restore with --queue changes no policy.");
-  if (resumed_)
-    text +=
-        "An interrupted restore of this backup has loaded some messages already, and --append "
-        "would not load those again.\n";
-  return make_error(Errc::conflict,
-                    text +
-                        "Nothing was changed. Use --append to add messages behind those of a "
-                        "queue, or --queue NAME --as NEW_NAME to restore beside it.");
 }
 
 Result<json::value> Restore::import(const json::value& definitions, bool dry_run) {
@@ -275,40 +163,12 @@ Result<json::value> Restore::import(const json::value& definitions, bool dry_run
   return result;
 }
 
-backup::Volume Restore::missing_volume(const Queue& queue) {
-  backup::Volume missing;
-  for (const backup::QueuePart& part : queue.saved->parts)
-    if (part.next > queue.target.next) missing += {part.messages, part.bytes};
-  return missing;
-}
-
 Result<> Restore::preview() {
-  std::ranges::sort(queues_, {}, [](const Queue& queue) { return queue.target.name; });
-  std::vector<json::object> rows;
-  for (const Queue& queue : queues_) {
-    const std::uint64_t missing = missing_volume(queue).messages;
-    const auto danger = endangered_.find(queue.target.name);
-    const std::string action = !queue.refusal.empty()        ? "refuse: it " + queue.refusal
-                               : danger != endangered_.end() ? "refuse: it " + danger->second
-                               : !queue.exists               ? "declare and load"
-                               : missing == 0                ? "nothing to load"
-                               : queue.target.next > 1       ? "continue"
-                               : queue.target.held > 0       ? "append"
-                                                             : "load";
-    rows.push_back({{"vhost", queue.target.name.vhost},
-                    {"name", queue.target.name.name},
-                    {"type", queue.saved->queue.type},
-                    {"messages", missing},
-                    {"action", action}});
-    const RestoreForecast::Outcome& outcome = forecast_.outcome(queue.target.name);
-    add_counts(rows.back(), outcome.inert ? backup::DepartureCounts{} : outcome.counts);
-    rows.back()["inert"] = outcome.inert;
-  }
   std::string columns = "vhost name type messages=number action";
   if (invocation_.machine())
     columns += " expired=number dropped=number dead_lettered=number released=number inert=bool";
-  print_backup_rows(context_, invocation_, columns, rows);
-  if (invocation_.machine() || invocation_.globals.silent) return refusals();
+  print_backup_rows(context_, invocation_, columns, targets_.preview_rows());
+  if (invocation_.machine() || invocation_.globals.silent) return targets_.refusals();
   std::ostream& out = context_.world.out;
   forecast_.print(out, true);
   const json::array& listed = array_in(changes_, "changes");
@@ -331,18 +191,18 @@ Result<> Restore::preview() {
   if (!plan_.mqtt_state.empty())
     out << fmt::format("MQTT sessions and retained messages: {}\n", plan_.mqtt_state.size());
   out << "Dry run: nothing was done.\n" << std::flush;
-  return refusals();
+  return targets_.refusals();
 }
 
 Result<> Restore::carry_out(backup::InputFile& file, backup::FrameReader& frames) {
-  if (auto allowed = refusals(); !allowed) return allowed;
+  if (auto allowed = targets_.refusals(); !allowed) return allowed;
   json::object audit = audit_fields(invocation_, summary_.header.id);
-  audit["restore"] = key_;
-  audit["run"] = run_;
+  audit["restore"] = attempt_.key;
+  audit["run"] = attempt_.run;
   audit["start_over"] = invocation_.flag("start_over");
   const auto started = link_.call("restore_started", audit);
   if (!started) return started.error();
-  run_ = backup::text_field(*started, "run");
+  attempt_.run = backup::text_field(*started, "run");
   Result<> done = restore_all(file, frames);
   audit["message_count"] = loaded_ + loaded_before_;
   if (done)
@@ -367,7 +227,7 @@ json::object Restore::place_of(const json::value& saved) const {
   json::object place{{"name", value_in(saved, "name")}, {"value", value_in(saved, "value")}};
   const auto* pass = transfers_ ? transfers_->pass_of(saved) : nullptr;
   if (pass == nullptr || !place["value"].is_object()) return place;
-  const Queue& stream = *std::ranges::find(queues_, pass->queue, &Queue::number);
+  const Queue& stream = *std::ranges::find(targets_.queues(), pass->queue, &Queue::number);
   if (stream.target.unused_at && stream.target.end == stream.saved->next())
     place["value"].get_object()["restored"] =
         json::object{{"stream", pass->stream}, {"tenure", pass->tenure}};
@@ -391,14 +251,15 @@ Result<> Restore::start_shovels() {
 }
 
 Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& frames) {
-  progress_.note(resumed_ ? "Continuing an interrupted restore of this backup ..."
-                          : fmt::format("Restoring the backup of {} through node {} ...",
-                                        utc_text(summary_.header.began_ms), context_.node));
+  progress_.note(attempt_.is_resumed
+                     ? "Continuing an interrupted restore of this backup ..."
+                     : fmt::format("Restoring the backup of {} through node {} ...",
+                                   utc_text(summary_.header.began_ms), context_.node));
   progress_.note("Importing the definitions ...");
   if (const auto imported = import(plan_.definitions, false); !imported) return imported.error();
   const auto catalogue = read_catalogue(link_);
   if (!catalogue) return catalogue.error();
-  if (auto found = find_targets(*catalogue); !found) return found;
+  if (auto found = targets_.find(*catalogue); !found) return found;
   if (auto loaded = load_receipts(*catalogue); !loaded) return loaded;
   if (auto loaded = load_messages(file, frames); !loaded) return loaded;
   if (auto loaded = load_mqtt_state(link_, plan_.mqtt_state); !loaded) return loaded;
@@ -418,11 +279,11 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
 Result<> Restore::load_receipts(const ClusterCatalogue& catalogue) {
   if (!flag_in(catalogue.facts, "carried_transfers")) return {};
   std::map<std::uint32_t, std::uint64_t> uids;
-  for (const Queue& queue : queues_)
+  for (const Queue& queue : targets_.queues())
     if (const auto live = catalogue.queues.find(queue.target.name); live != catalogue.queues.end())
       uids.emplace(queue.number, live->second.uid);
   const backup::RestoredTransfers& transfers =
-      transfers_.emplace(summary_, uids, beginning_of_run(run_));
+      transfers_.emplace(summary_, uids, beginning_of_run(attempt_.run));
   std::deque<LoadTarget> targets;
   for (const auto& [number, uid] : uids) {
     const backup::QueueName& name = plan_.targets.at(number);
@@ -440,12 +301,12 @@ Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& fr
   std::uint64_t total = 0, bytes = 0;
   std::vector<SlicePrefetch::Wanted> wanted;
   std::vector<std::pair<LoadTarget*, std::uint64_t>> parts;  // with their counts of messages
-  for (Queue& queue : queues_) {
+  for (Queue& queue : targets_.queues()) {
     if (queue.saved->messages > 0 && queue.target.uid == 0)
       return about_queue(queue.target.name,
                          make_error(Errc::conflict, "it was deleted, or is not durable"));
     total += queue.saved->messages;
-    loaded_before_ += queue.saved->messages - missing_volume(queue).messages;
+    loaded_before_ += queue.saved->messages - queue.missing_volume().messages;
     std::uint64_t next = 1;
     for (const backup::QueuePart& part : queue.saved->parts) {
       const std::uint64_t from = std::exchange(next, part.next);
@@ -477,16 +338,17 @@ Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& fr
 
 void Restore::report() {
   json::object result{{"result", "ok"},
-                      {"queues", queues_.size()},
+                      {"queues", targets_.queues().size()},
                       {"messages", loaded_before_ + loaded_},
                       {"messages_loaded_before", loaded_before_}};
   add_counts(result, forecast_.total());
   if (print_formatted(context_, invocation_, result) || invocation_.globals.quiet ||
       invocation_.globals.silent)
     return;
-  context_.world.out << fmt::format(
-      "Restored {} into {} in {:.1f} s.\n", count_text(loaded_before_ + loaded_, "message"),
-      count_text(queues_.size(), "queue"), static_cast<double>(progress_.elapsed_ms()) / 1000);
+  context_.world.out << fmt::format("Restored {} into {} in {:.1f} s.\n",
+                                    count_text(loaded_before_ + loaded_, "message"),
+                                    count_text(targets_.queues().size(), "queue"),
+                                    static_cast<double>(progress_.elapsed_ms()) / 1000);
   if (loaded_before_ > 0)
     context_.world.out << fmt::format(
         "The interrupted restore had loaded {} of them, which were not loaded again.\n",
