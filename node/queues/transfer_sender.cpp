@@ -218,28 +218,16 @@ void TransferSender::publish_parcel(metadata::QueueUid source, Position position
   flush();
 }
 
-TransferSender::LinkSeat TransferSender::add_link(LinkSource& link) {
-  auto seat = std::ranges::find(seats_, nullptr, &LinkSeat::link);
-  if (seat == seats_.end())
-    seat = seats_.insert(seat, {link_source(seats_.size()), seats_.size() * kNumbersOfSeat});
-  seat->link = &link;
-  return *seat;
-}
-
-void TransferSender::remove_link(const LinkSeat& seat) {
-  seats_.at(seat.id - kFirstLinkSource) = {seat.id, seat.next_number};
-  forget(seat.id, Why::deposed);
-}
-
-LinkSource* TransferSender::link_in(metadata::QueueUid source) const {
-  return is_link_source(source) ? seats_.at(source - kFirstLinkSource).link : nullptr;
+void TransferSender::remove_link(metadata::QueueUid seat, std::uint64_t next_number) {
+  seats_.vacate(seat, next_number);
+  forget(seat, Why::deposed);
 }
 
 bool TransferSender::send_refused(metadata::QueueUid seat, Position position, OpenParcel message,
                                   std::optional<Transfer> transfer) {
   while (open_) flush();
   if (wide_runs_.has_run_of(seat)) return false;
-  TargetLines& lines = link_in(seat)->lines();
+  TargetLines& lines = seats_.link_in(seat)->lines();
   std::vector<Position> returned;
   lines.begin_attempt(position);
   const bool must_wait = leave_out_waiting(lines, position, message, {returned, false});
@@ -310,7 +298,7 @@ Outbox* TransferSender::outbox(metadata::QueueUid source) const {
 }
 
 TargetLines* TransferSender::lines_of(metadata::QueueUid source, LetterStrategy strategy) const {
-  if (LinkSource* const link = link_in(source)) return &link->lines();
+  if (LinkSource* const link = seats_.link_in(source)) return &link->lines();
   const auto queue = strategy >= LetterStrategy::kept ? queues_.queue(source) : nullptr;
   if (!queue || outbox_of(*queue) == nullptr) return nullptr;
   return strategy == LetterStrategy::parcel ? &outbox_of(*queue)->lines(TransferKind::parcel)
@@ -319,11 +307,7 @@ TargetLines* TransferSender::lines_of(metadata::QueueUid source, LetterStrategy 
 
 std::uint64_t TransferSender::owed(metadata::QueueUid source, metadata::QueueUid target) const {
   const Outbox* const debtor = outbox(source);
-  std::uint64_t count = debtor == nullptr ? 0 : debtor->owed_to(target);
-  if (source == 0)
-    for (const LinkSeat& seat : seats_)
-      if (seat.link != nullptr) count += seat.link->lines().owed_to(target);
-  return count;
+  return debtor == nullptr ? 0 : debtor->owed_to(target);
 }
 
 bool TransferSender::leave_out_waiting(const metadata::QueueDef& source, Position position,
@@ -375,7 +359,7 @@ void TransferSender::tell_lines(const RunKey& key, metadata::QueueUid target) {
   if (is_parcel && was_refused_for(batch, RefusalReason::maxlen))
     lines->note_rest(position, part.line, records_from_refusal(part));
   lines->on_answer(position, part.line, answer, clock_.steady_ms());
-  if (LinkSource* const link = link_in(key.first)) link->on_answer(position, batch);
+  if (LinkSource* const link = seats_.link_in(key.first)) link->on_answer(position, batch);
   if (answer == Answer::accepted || answer == Answer::too_large || batch.withdrawn || is_parcel)
     return;
   // The target's next leader would not know of the refusal, and would accept the successors.
@@ -508,7 +492,7 @@ bool TransferSender::report_some() {
 }
 
 void TransferSender::report(const LetterRun& run) {
-  if (LinkSource* const link = link_in(run.source()))
+  if (LinkSource* const link = seats_.link_in(run.source()))
     return link->end_attempt(run.letters().front().position, !run.letters().front().has_failed);
   const auto queue = queues_.queue(run.source());
   if (!queue || outbox_of(*queue) == nullptr) return;

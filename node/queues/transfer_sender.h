@@ -19,6 +19,7 @@
 #include "base/turn/work_line.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
+#include "node/queues/queue/once/link_seats.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queues_owner.h"
 #include "node/queues/wide_runs.h"
@@ -26,7 +27,6 @@
 namespace warren::broker {
 
 class LetterRun;
-class LinkSource;
 struct OpenParcel;
 class Outbox;
 class Queues;
@@ -54,16 +54,9 @@ class TransferSender {
   /// As QueueHost::send_parcel.
   bool send_parcel(metadata::QueueUid source, const Delivery& message,
                    const ParcelAttempt& attempt);
-  /// A seat among the links of this node. The channels that follow each other in it continue one
-  /// range of numbers, so a target remembers no more for them than for one.
-  struct LinkSeat {
-    metadata::QueueUid id{0};
-    std::uint64_t next_number{0};
-    LinkSource* link{nullptr};  ///< null = the seat is free
-  };
-  LinkSeat add_link(LinkSource& link);
-  /// Withdraws the link's attempts. It has used the numbers below `seat.next_number`.
-  void remove_link(const LinkSeat& seat);
+  LinkSeats& links() { return seats_; }
+  /// Withdraws the link's attempts. It has used the numbers below `next_number`.
+  void remove_link(metadata::QueueUid seat, std::uint64_t next_number);
   /// Sends a link's message to the targets whose lines allow it. Returns false if the link must try
   /// again in a later turn.
   bool send_refused(metadata::QueueUid seat, Position position, OpenParcel message,
@@ -82,7 +75,7 @@ class TransferSender {
   }
   /// The full queue that has just refused messages of a restore which `source` keeps; 0 = none.
   metadata::QueueUid refuser_of_restored(metadata::QueueUid source) const;
-  /// As Outbox::owed_to, for a queue of this node. The source 0 stands for all its links.
+  /// As Outbox::owed_to, for a queue of this node.
   std::uint64_t owed(metadata::QueueUid source, metadata::QueueUid target) const;
   /// The queue was deleted, or another node leads it.
   enum class Why : std::uint8_t { deleted, deposed };
@@ -136,8 +129,6 @@ class TransferSender {
                          const ParcelAttempt& attempt) const;
   void publish_parcel(metadata::QueueUid source, Position position, OpenParcel parcel,
                       std::optional<Transfer> transfer, bool must_wait);
-  /// Null unless the source is the seat of a link.
-  LinkSource* link_in(metadata::QueueUid source) const;
   bool has_ended(metadata::QueueUid target, const TargetLines& lines) const;
   /// Null unless this node serves the queue, and it has made a transfer.
   Outbox* outbox(metadata::QueueUid source) const;
@@ -180,7 +171,7 @@ class TransferSender {
   std::set<metadata::QueueUid> waiting_;
   std::set<metadata::QueueUid> awaiting_metadata_;
   std::pair<metadata::Freshness, bool> awaited_in_;  // with lacks_majority(), when the first began
-  std::vector<LinkSeat> seats_;
+  LinkSeats seats_;
   Obstacles waits_;
   std::set<metadata::QueueUid> released_;  // sources that retry after the next answers
 };

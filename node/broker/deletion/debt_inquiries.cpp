@@ -194,7 +194,7 @@ void DebtInquiries::answer(const metadata::Command& removal, Done done) {
   const auto inquiry = std::make_shared<Inquiry>(Inquiry{std::move(done)});
   // Only its own node knows of every fault of a queue.
   if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&removal))
-    inquiry->sum = {broker_.queues().sender().owed(0, deletion->uid),
+    inquiry->sum = {broker_.queues().sender().links().owed_to(deletion->uid),
                     !has_unserved_source(*deletion)};
   auto step = [this, inquiry, routes, behind = metadata::QueueUid{0}]() mutable {
     const bool has_more = visit_debtors(behind, [&](metadata::QueueUid uid) {

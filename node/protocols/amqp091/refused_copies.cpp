@@ -21,10 +21,10 @@ bool may_hide_arrival(const Refusal& refusal) { return refusal.reason != Refusal
 RefusedCopies::RefusedCopies(ChannelCalls& channel)
     : channel_(channel),
       sender_(channel.broker().queues().sender()),
-      seat_(sender_.add_link(*this)),
+      seat_(sender_.links().take(*this)),
       numbers_(channel.broker(), link_, seat_.next_number) {}
 
-RefusedCopies::~RefusedCopies() { sender_.remove_link({seat_.id, numbers_.end()}); }
+RefusedCopies::~RefusedCopies() { sender_.remove_link(seat_.id, numbers_.end()); }
 
 void RefusedCopies::number(PublishBatch& batch) {
   std::optional<NumberRange> kept;

@@ -65,7 +65,7 @@ class RefusedCopies final : private LinkSource {
 
   ChannelCalls& channel_;
   TransferSender& sender_;
-  const TransferSender::LinkSeat seat_;
+  const LinkSeat seat_;
   LinkPublishes link_;
   LinkNumbers numbers_;
   std::map<std::uint64_t, Kept> kept_;

@@ -19,7 +19,7 @@ constexpr metadata::QueueUid link_source(std::uint64_t hash) {
 }
 constexpr bool is_link_source(metadata::QueueUid source) { return source >= kFirstLinkSource; }
 
-/// Each seat of a link (TransferSender::LinkSeat) has a range of numbers of this size.
+/// Each seat of a link (link_seats.h) has a range of numbers of this size.
 inline constexpr std::uint64_t kNumbersOfSeat = std::uint64_t{1} << 46;
 inline constexpr std::uint64_t kNumberedSeats = std::uint64_t{1} << 16;
 
