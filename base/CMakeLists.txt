@@ -6,7 +6,7 @@ target_link_libraries(warren_uri PRIVATE warren_flags Boost::url)
 add_library(warren_release STATIC release.cpp)
 target_link_libraries(warren_release PRIVATE warren_flags)
 
-warren_room(warren_base DEPS fmt::fmt Boost::headers Boost::json absl::strings ZLIB::ZLIB warren_uri warren_release
-            EXCEPT uri.cpp release.cpp FOLDERS memory plumbing turn)
+warren_room(warren_base DEPS fmt::fmt Boost::headers Boost::json absl::strings ZLIB::ZLIB ${DEFLATE}
+            warren_uri warren_release EXCEPT uri.cpp release.cpp FOLDERS memory plumbing turn)
 
 add_subdirectory(net)

@@ -8,7 +8,7 @@ build_packages=(
   g++ cmake ninja-build pkg-config ccache mold
   libboost1.81-dev libboost-url1.81-dev libboost-json1.81-dev
   libabsl-dev libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev
-  librocksdb-dev libssl-dev zlib1g-dev libnghttp2-dev libpcre2-dev libspdlog-dev libfmt-dev
+  librocksdb-dev libssl-dev zlib1g-dev libdeflate-dev libnghttp2-dev libpcre2-dev libspdlog-dev libfmt-dev
   libzstd-dev libwslay-dev libcurl4-openssl-dev libldap-dev libjemalloc-dev libgtest-dev libgmock-dev
   ca-certificates python3 'nodejs!node' 'npm!npm'
 )
@@ -35,6 +35,7 @@ google/protobuf/message_lite.h protobuf-devel
 rocksdb/db.h rocksdb-devel
 openssl/ssl.h openssl-devel
 zlib.h zlib-devel
+libdeflate.h libdeflate-devel
 zstd.h libzstd-devel
 nghttp2/nghttp2.h libnghttp2-devel
 wslay/wslay.h wslay-devel
