@@ -16,11 +16,13 @@ constexpr Bound<Position> kUnjoinedMessages{"newest messages that are not joined
 constexpr std::uint32_t kJoinedRecordsMax = 512, kJoinedPackEntriesMax = 4096;
 constexpr std::int64_t kJoinedChunkBytesMax = 256 << 10;
 
-/// RabbitMQ's library for Node.js reads a chunk correctly only if a sub-entry is alone in it.
-bool has_only_simple_entries(std::string_view data) {
-  while (const auto entry = take_entry(data))
-    if (entry->batch) return false;
-  return data.empty();
+/// RabbitMQ's library for Node.js reads a chunk correctly only if a sub-entry is alone in it. That
+/// library cannot read a pack with one behind its first entry anyway, so only the first is
+/// examined.
+bool is_joinable_pack(EntryPack pack) {
+  if (pack.records != pack.entries) return false;
+  const auto first = take_entry(pack.data);
+  return first && !first->batch;
 }
 
 }  // namespace
@@ -46,11 +48,10 @@ bool JoinedChunks::add(const CachedChunk& chunk) {
   if (chunk.count == 0 || room_bytes_ == 0) return false;
   const auto pack = read_pack(MessageView(chunk.records()));
   if (!may_follow(chunk, is_pack(MessageView(chunk.records())))) return false;
-  if (pack && pack->data.size() > room_bytes_) return false;
+  if (pack && (pack->data.size() > room_bytes_ || !is_joinable_pack(*pack))) return false;
   const ChunkPart part = take_whole(chunk.records(), chunk.count, filter_);
   const std::string_view bytes = pack ? pack->data : part.records;
-  if (!part.is_selected || bytes.size() > room_bytes_ || (pack && !has_only_simple_entries(bytes)))
-    return false;
+  if (!part.is_selected || bytes.size() > room_bytes_) return false;
   if (parts_.empty()) {
     first_ = chunk.first;
     ms_ = chunk.ms;

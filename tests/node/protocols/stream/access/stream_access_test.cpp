@@ -596,6 +596,16 @@ TEST_F(LateChunks, APauseASubEntryAndAFilterEachEndAJoinedChunk) {
   EXPECT_EQ(replay(1'000, {"a"}).offsets(), (Offsets{0, 3, 4, 5, 6}));
 }
 
+TEST_F(LateChunks, APackWithMoreRecordsThanEntriesGoesAlone) {
+  send("", {1});
+  StreamHandle handle(link());
+  const std::string simple = simple_entry("x"), batch = sub_entry({"y", "z"}, 0);
+  handle.publish("", std::vector<PublishedEntry>{{1, {}, simple, 1}, {2, {}, batch, 2}}, {});
+  send("", {1});
+  add_newest();
+  EXPECT_EQ(replay(1'000).offsets(), (Offsets{0, 1, 4, 5}));
+}
+
 TEST_F(LateChunks, ASecondReaderWithAFilterReadsOnlyItsChunksAndTheLastOne) {
   for (int n = 0; n < 200; ++n) send("", {1}, n == 70 || n == 150 ? "rare" : "usual");
   publish({"without a value"});
