@@ -91,12 +91,27 @@ class BatchAnswer final : public Publisher {
 
 constexpr RecordRef kOnlyRecord{0, 0};
 
-/// Counts the batch's one message, and calls `send` for each queue. Requires: the vhost exists.
+/// The caller must call answered() when it has given the batch to all its queues.
+PublishBatchRef open_batch(BlockRef record, std::function<void(const PublishBatch&)> then) {
+  PublishBatchRef batch(new PublishBatch(std::make_shared<BatchAnswer>(std::move(then))));
+  batch->block = std::move(record);
+  batch->count = 1;
+  batch->expect();
+  return batch;
+}
+
+PublishBatchRef publish_record(QueueEndpoint& queue, BlockRef record,
+                               std::function<void(const PublishBatch&)> then) {
+  PublishBatchRef batch = open_batch(std::move(record), std::move(then));
+  queue.publish(*batch, {&kOnlyRecord, 1});
+  batch->answered();
+  return batch;
+}
+
+/// Counts the open batch's message, and calls `send` for each queue. Requires: the vhost exists.
 void send_to_queues(Broker& broker, const std::string& vhost, PublishBatch& batch,
                     std::span<const metadata::QueueUid> uids,
                     const std::function<void(QueueEndpoint&)>& send) {
-  batch.count = 1;
-  batch.expect();
   const std::string_view exchange = MessageView(batch.block->data()).exchange();
   const auto counts = broker.catalogue().find_exchange(vhost, exchange) != nullptr
                           ? broker.vhost(vhost)->exchange_counts(exchange)
@@ -116,10 +131,9 @@ void send_to_queues(Broker& broker, const std::string& vhost, PublishBatch& batc
 void publish_unconfirmed(Broker& broker, const std::string& vhost, MessageView message) {
   VhostRuntime* runtime = broker.vhost(vhost);
   if (runtime == nullptr) return;
-  const PublishBatchRef batch(
-      new PublishBatch(std::make_shared<BatchAnswer>([](const PublishBatch&) {})));
-  batch->block =
-      stamped_copy(broker, message, {.timestamp_ms = static_cast<std::uint64_t>(broker.wall_ms())});
+  const PublishBatchRef batch = open_batch(
+      stamped_copy(broker, message, {.timestamp_ms = static_cast<std::uint64_t>(broker.wall_ms())}),
+      [](const PublishBatch&) {});
   const auto uids = queues_of_record(*runtime, MessageView(batch->block->data()));
   send_to_queues(broker, vhost, *batch, uids, [&](QueueEndpoint& queue) {
     broker.flow().fan_outs().publish({*batch, uids.size()}, queue, {&kOnlyRecord, 1});
@@ -234,8 +248,7 @@ void Outbox::publish(const Id& id) {
       refusal.awaited = queues_that_refused(broker_, answer);
     refused(id, packet_key, revision, refusal);
   };
-  const PublishBatchRef batch(new PublishBatch(std::make_shared<BatchAnswer>(then)));
-  batch->block = block;
+  const PublishBatchRef batch = open_batch(block, then);
   send_to_queues(broker_, id.first, *batch, uids, [&](QueueEndpoint& queue) {
     refused_wills_.send_first(queue.def().uid);
     FanOuts& fan_outs = broker_.flow().fan_outs();
@@ -255,14 +268,8 @@ void Outbox::publish_will(const PublishBatchRef& batch, QueueEndpoint& queue,
     }
     batch->answered();
   };
-  const PublishBatchRef part(new PublishBatch(std::make_shared<BatchAnswer>(then)));
-  part->block = batch->block;
-  part->count = 1;
-  const RecordRef record{0, 0};
   batch->expect();
-  part->expect();
-  queue.publish(*part, {&record, 1});
-  part->answered();
+  publish_record(queue, batch->block, then);
 }
 
 /// The will's entry stays meanwhile, so another node finishes the work if this one dies.
@@ -297,12 +304,7 @@ PublishBatchRef Outbox::repeat_will(const Id& id, const BlockRef& record, QueueE
       return false;
     });
   };
-  PublishBatchRef batch(new PublishBatch(std::make_shared<BatchAnswer>(then)));
-  batch->block = record;
-  batch->count = 1;
-  batch->expect();
-  queue.publish(*batch, {&kOnlyRecord, 1});
-  batch->answered();
+  PublishBatchRef batch = publish_record(queue, record, then);
   broker_.env().want_turn();
   return batch;
 }
