@@ -1,6 +1,8 @@
 #include "cluster/transport/peers/peer_streams.h"
 
 #include <algorithm>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
 #include <utility>
 
 #include "base/assert.h"
@@ -62,7 +64,15 @@ std::shared_ptr<OutStream> OutStream::open(std::shared_ptr<PeerNetCore> core,
   return stream;
 }
 
-void OutStream::write(Carrier carrier) { carrier == Carrier::direct ? direct_->write_soon() : write_next(); }
+void OutStream::write(Carrier carrier) {
+  if (carrier == Carrier::direct) return direct_->write_soon();
+  // The other frames of this turn join the same message. PeerNet::Post would cause another turn.
+  const auto write = [self = self_] {
+    const std::lock_guard guard(self->link_->lock());
+    if (!self->cancelled_) self->write_next();
+  };
+  core_->goes_direct() ? boost::asio::post(*core_->options.loop.io, write) : core_->post(write);
+}
 
 void OutStream::write_next() {
   Rope message;

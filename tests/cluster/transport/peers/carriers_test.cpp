@@ -57,6 +57,17 @@ TEST_F(CarriersTest, GrpcCarriesEverythingWithoutADirectConnection) {
   EXPECT_THAT(b->net->states().front().bytes_sent_over, ElementsAre(4'321, 0));
 }
 
+TEST_F(CarriersTest, TheFramesOfOneTurnShareAMessageOfGrpc) {
+  connect(false);
+  std::vector<Lane> arrived;
+  a->on_frame = [&](raft::NodeId, Lane lane, const std::string&) { arrived.push_back(lane); };
+  b->send(*a, Lane::metadata, "first");
+  b->send(*a, Lane::consensus, "second");
+  ASSERT_TRUE(loop.turn([&] { return arrived.size() == 2; }));
+  // Only within one message does a lane of higher precedence pass an earlier frame.
+  EXPECT_THAT(arrived, ElementsAre(Lane::consensus, Lane::metadata));
+}
+
 TEST_F(CarriersTest, ASilentGrpcStreamEndsThePairDespiteHeartbeats) {
   connect(true);
   send_only_on(Lane::heartbeats);
