@@ -17,6 +17,11 @@ Origin origin_in(const boost::json::object& message, std::string_view key) {
   return static_cast<Origin>(integer_in(message, key));
 }
 
+std::uint64_t sequence_in(const Progress& progress, Origin origin) {
+  const auto found = progress.find(origin);
+  return found == progress.end() ? 0 : found->second;
+}
+
 }  // namespace
 
 void Exchange::set_members(const std::set<std::string>& names, Millis steady_ms) {
@@ -55,6 +60,7 @@ void Exchange::call(const std::string& name, Member& member) {
   member.is_due = false;
   member.is_called = true;
   member.retry_at_ms.reset();
+  member.own_sequence = sequence_in(links_.timeline.progress(), links_.self);
   std::string events;
   if (member.origin != 0) links_.timeline.append_missing(member.progress, kExchangeBytes, events);
   links_.call(name,
@@ -79,16 +85,24 @@ void Exchange::take_reply(const std::string& name, const Result<boost::json::val
     if (message != nullptr) {
       member.origin = origin_in(*message, "origin");
       member.progress = parse_progress(text_in(*message, "progress"));
-      std::string nothing;
       const bool has_more = flag_in(*message, "more");
-      if (has_more || links_.timeline.append_missing(member.progress, 0, nothing))
-        member.is_due = true;
+      if (has_more || lacks_due_events(member)) member.is_due = true;
       if (has_more) member.waiters.insert(member.waiters.end(), waiters.begin(), waiters.end());
     } else {
       member.retry_at_ms = now_ms_ + kExchangeRetryMs;
     }
   }
   call_due_members();
+}
+
+/// The events that this process has recorded during the call wait for exchange_with_all(). A series
+/// of events would otherwise cause one call after the other.
+bool Exchange::lacks_due_events(const Member& member) const {
+  Progress enough = member.progress;
+  if (sequence_in(enough, links_.self) >= member.own_sequence)
+    enough[links_.self] = sequence_in(links_.timeline.progress(), links_.self);
+  std::string nothing;
+  return links_.timeline.append_missing(enough, 0, nothing);
 }
 
 /// The caller has chosen its events by the progress of one process. A process that has started

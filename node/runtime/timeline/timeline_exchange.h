@@ -45,6 +45,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   struct Member {
     Origin origin{0};  ///< 0 until it has answered
     Progress progress{};
+    std::uint64_t own_sequence{0};  ///< of this process's last event when the call began
     bool is_due{true}, is_called{false};
     std::optional<Millis> retry_at_ms{};
     std::vector<Waiter> waiters{};  ///< for the next call
@@ -54,6 +55,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   void call(const std::string& name, Member& member);
   void take_reply(const std::string& name, const Result<boost::json::value>& reply,
                   std::vector<Waiter> waiters);
+  bool lacks_due_events(const Member& member) const;
   void accept_events(const boost::json::object& message) const;
 
   const Links links_;

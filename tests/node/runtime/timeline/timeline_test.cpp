@@ -125,6 +125,24 @@ TEST_P(TimelineExchangeTest, AllCopiesBecomeEqualAndTheCallsEnd) {
   while (!in_flight_.empty()) deliver_one();
   EXPECT_EQ(seen, recorded + 1);
 }
+
+TEST_P(TimelineExchangeTest, AnEventThatIsRecordedDuringACallWaitsForTheNextExchange) {
+  is_lossy_ = false;
+  for (const char* name : {"a", "b"}) start(name);
+  Copy& copy = copies_["a"];
+  const auto count_after_calls = [this] {
+    while (!in_flight_.empty()) deliver_one();
+    return copies_["b"].timeline.by_time().size();
+  };
+  copy.timeline.add(sample_event(copy.origin, 1, "first"));
+  copy.exchange->set_members({"b"}, 0);
+  EXPECT_EQ(count_after_calls(), 1U);
+  copy.exchange->exchange_with_all(nullptr);
+  copy.timeline.add(sample_event(copy.origin, 2, "second"));
+  EXPECT_EQ(count_after_calls(), 1U);
+  copy.exchange->exchange_with_all(nullptr);
+  EXPECT_EQ(count_after_calls(), 2U);
+}
 INSTANTIATE_TEST_SUITE_P(Seeds, TimelineExchangeTest, testing::Range<std::uint64_t>(1, 6));
 
 TEST(TimelineFileTest, ADamagedOrUnfinishedLineCostsOnlyItsEvent) {
