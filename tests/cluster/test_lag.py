@@ -63,6 +63,7 @@ def lacking(bed, asked):
 @case(weight=20, oracle=False, env=PLUGIN, table={"classic": None, "quorum": QUORUM}, long={"quorum"},
       steady=False)
 def test_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments):
+    bed.channel("n1").queue_declare("idle", durable=True)  # Its current copies must not speak for `q`.
     # A slower link counts as broken after five seconds, and the checks then give that reason instead.
     leave_behind(bed, "n3", ALL, arguments, scale=4)
     behind = "queue 'q' in vhost '/'.* would have to wait: the copy on rabbit@n3 is behind"

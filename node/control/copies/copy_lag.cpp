@@ -228,20 +228,44 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
     return false;
   }
 
-  void look_first(storage::GroupUid uid) {
+  /// The majority of such a group depends only on its members and their standings.
+  static bool has_current_voters(const raft::Core& core, raft::Index wanted) {
+    for (const raft::NodeId voter : core.config().voters) {
+      if (voter == core.self()) continue;
+      const raft::Progress* progress = core.progress(voter);
+      if (progress == nullptr || progress->match() < wanted) return false;
+    }
+    return core.config().voters.size() > 1;
+  }
+
+  /// The findings that hold for one step of the walk.
+  struct Known {
+    std::vector<std::uint64_t> with_failed_copies;
+    const raft::Config* sound{nullptr};  ///< these members meet the need if they are up to date
+  };
+
+  void look_first(storage::GroupUid uid, Known* known = nullptr) {
     const raft::Core* core = led(uid);
     if (core == nullptr) return;
     ++lag_.led;
     // A new leader does not know yet how much is committed.
     Open open{uid, core->effective() ? core->commit_index() : core->log().last_index()};
-    if (stays_open(open)) open_.push_back(open);
+    const bool is_plain = known != nullptr && question_.need == Need::majority &&
+                          has_current_voters(*core, open.wanted) &&
+                          !std::ranges::binary_search(known->with_failed_copies, uid);
+    if (is_plain && known->sound != nullptr && *known->sound == core->config()) return;
+    if (is_plain && !awaited(open, *core))
+      known->sound = &core->config();
+    else if (stays_open(open))
+      open_.push_back(open);
   }
 
   void walk(metadata::QueueUid behind) {
+    Known known{call_.app->group()->table().queues_with_failed_copies()};
     for (std::size_t n = 0; n < kLooks; ++n) {
       behind = call_.app->queue_groups().members().next_to_look_at({}, behind);
       if (behind == 0) return after(0, &LagLook::look_again, 0);
-      look_first(behind);
+      look_first(behind, &known);
     }
     after(0, &LagLook::walk, behind);
   }
