@@ -1,5 +1,7 @@
 #include "base/plumbing/caseless.h"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <boost/locale/utf.hpp>
 #include <clocale>
@@ -39,7 +41,13 @@ std::string fold_case(std::string_view text) {
 }
 
 bool contains_caseless(std::string_view text, std::string_view part) {
-  return part.empty() || fold_case(text).find(fold_case(part)) != std::string::npos;
+  if (part.empty()) return true;
+  if (!std::ranges::all_of(text, is_ascii_byte) || !std::ranges::all_of(part, is_ascii_byte))
+    return fold_case(text).find(fold_case(part)) != std::string::npos;
+  const auto is_same = [](unsigned char one, unsigned char other) {
+    return absl::ascii_tolower(one) == absl::ascii_tolower(other);
+  };
+  return std::search(text.begin(), text.end(), part.begin(), part.end(), is_same) != text.end();
 }
 
 }  // namespace warren
