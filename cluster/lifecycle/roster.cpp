@@ -107,6 +107,7 @@ void Roster::search_leader() {
   if (!leader) return;
   search_.tick(host_.now(), *leader, host_.member()->catalogue(), [this] {
     if (started_) return members_changed();
+    if (host_.member() == nullptr) return;  // A failed start calls app_stopped() a turn later.
     host_.set_peers(search_.beside(
         membership::known_at_start(env_.state().members, host_.member()->catalogue())));
   });
