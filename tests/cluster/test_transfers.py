@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import json
-import re
 
 from harness import case, eq, until
 from jobs import (ONE_COPY, PERSISTENT, PLUGINS, QUORUM, await_lengths, await_rest, dead_letters_to, declare,
@@ -231,7 +230,7 @@ def test_a_shovel_commits_nothing_for_a_target_without_a_leader(bed):
     bed.await_complete("n1", "n2", "n3")
     bed["n3"].kill()
     for node in ("n1", "n2"):
-        until(lambda: re.search(r'state="down"} [1-9]', bed.metrics(node)), f"{node} knows no leader")
+        until(lambda: "recovery" in bed.status(node), f"{node} knows no leader")
     shovel = {"src-uri": "amqp://", "src-queue": "source", "dest-uri": "amqp://",
               "dest-exchange": "amq.fanout"}
     bed.ctl("n1", "set_parameter", "shovel", "move", json.dumps(shovel))
