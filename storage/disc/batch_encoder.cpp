@@ -6,8 +6,8 @@
 
 #include "base/bytes.h"
 #include "storage/api/scrub.h"
+#include "storage/disc/bodies/named_body_rows.h"
 #include "storage/disc/bodies/shared_body.h"
-#include "storage/disc/named_body_rows.h"
 
 namespace warren::storage {
 namespace {

@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "storage/disc/bodies/named_body_rows.h"
 #include "storage/disc/disc_store_impl.h"
-#include "storage/disc/named_body_rows.h"
 
 namespace warren::storage {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "storage/disc/bodies/named_body_rows.h"
 #include "storage/disc/lost_ranges.h"
-#include "storage/disc/named_body_rows.h"
 
 namespace warren::storage {
 

@@ -4,7 +4,7 @@
 #include "storage/disc/body_adoption.h"
 #include "storage/disc/disc_cursor.h"
 #include "storage/disc/disc_store_impl.h"
-#include "storage/disc/flush.h"
+#include "storage/disc/pacing/flush.h"
 #include "storage/disc/piece_writer.h"
 
 #include <rocksdb/convenience.h>

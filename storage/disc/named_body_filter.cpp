@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "storage/disc/named_body_rows.h"
+#include "storage/disc/bodies/named_body_rows.h"
 
 namespace warren::storage {
 namespace {

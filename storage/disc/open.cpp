@@ -1,6 +1,6 @@
 #include "storage/disc/batch_count.h"
 #include "storage/disc/disc_store_impl.h"
-#include "storage/disc/flush.h"
+#include "storage/disc/pacing/flush.h"
 #include "storage/disc/pacing/flush_delay.h"
 #include "storage/disc/named_body_filter.h"
 #include "storage/disc/rocks_options.h"

@@ -1,7 +1,7 @@
 #include "storage/disc/reclaimer.h"
 
 #include "storage/api/store.h"
-#include "storage/disc/flush.h"
+#include "storage/disc/pacing/flush.h"
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/metadata.h>

@@ -1,4 +1,4 @@
-#include "storage/disc/flush.h"
+#include "storage/disc/pacing/flush.h"
 
 #include <algorithm>
 #include <chrono>

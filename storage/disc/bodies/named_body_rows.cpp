@@ -1,4 +1,4 @@
-#include "storage/disc/named_body_rows.h"
+#include "storage/disc/bodies/named_body_rows.h"
 
 #include "base/bytes.h"
 
