@@ -13,6 +13,7 @@
 #define WARREN_FEATURES(FLAG)                                                                  \
   FLAG(fair_delivery_limit, stable,                                                            \
        "only its own failures bring a message to the delivery limit, also in a classic queue") \
+  FLAG(growing_tables, stable, "a node writes a long message body to its disc only once")      \
   FLAG(hash_inputs, stable,                                                                    \
        "a new hash exchange hashes binary ids, and may hash a header as RabbitMQ 3.10 does")   \
   FLAG(lasting_transfers, stable,                                                              \

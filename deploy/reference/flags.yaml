@@ -33,6 +33,7 @@ notes:
   deduplication_window: See [exactly once](../develop/exactly-once.md).
   delivery_pace: See [pacing a queue](../develop/consuming.md#pace-a-queue).
   encrypted_links: See [encryption between nodes](../operate/cluster-encryption.md).
+  growing_tables: See [message bodies on disc](bodies-on-disc.md#a-backlog).
   hash_inputs: See [hash exchanges](../develop/exchanges.md#hash-exchanges).
   inert_queues: See [inert queues](../operate/backup.md#inert-queues).
   message_deduplication: See [deduplication](../develop/exchanges.md#each-message-once).

@@ -7,6 +7,7 @@
 #include <ctime>
 
 #include "base/bytes.h"
+#include "base/feature_list.h"
 #include "cluster/membership/readiness.h"
 #include "node/app/core/node_core.h"
 #include "node/app/data_repair.h"
@@ -135,6 +136,7 @@ void App::on_tick() {
   sockets_->tick_sessions();
   bridges_->tick();
   resources_.memory.tick(memory_parts());
+  if (broker().catalogue().has_flag(Feature::growing_tables)) storage_.allow_growing_tables();
   check_resources();
   follow_standing(*ports_, *group());
 }

@@ -36,7 +36,6 @@ Result<void> AppStore::open(const config::Settings& settings, const config::Memo
     options.small_write_buffer_bytes = sizes.small_write_buffer;
     options.block_cache_bytes = sizes.block_cache;
     options.scrub_interval = std::chrono::milliseconds(settings.storage.scrub_interval_ms);
-    options.memory_short = memory_short_;
     options.vital_group = replica::kMetadataGroup;
     options.on_broken = std::move(links.on_broken);
     auto opened = storage::open_disc_store(std::move(options), links.log);
@@ -67,6 +66,8 @@ void AppStore::limit_memory(const config::MemorySizes& sizes, bool in_alarm) {
   const std::uint64_t flush_above = in_alarm ? 2 * sizes.write_buffer : sizes.all_write_buffers;
   storage::limit_memory(*store_, {sizes.all_write_buffers, flush_above, sizes.block_cache});
 }
+
+void AppStore::allow_growing_tables() { storage::allow_growing_tables(*store_); }
 
 std::uint64_t AppStore::memory_bytes() const { return storage::memory_of(*store_); }
 

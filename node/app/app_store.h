@@ -2,7 +2,6 @@
 // Opens and closes the app's storage: the store on disc or in memory, the threads that write and
 // read it, the reserve of disc space, and the area for paged-out messages.
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -56,8 +55,8 @@ class AppStore {
   void stop_writing();
   void close();
 
-  /// See storage::DiscOptions::memory_short.
-  void set_memory_short(bool is_short) { *memory_short_ = is_short; }
+  /// See storage::allow_growing_tables.
+  void allow_growing_tables();
   /// In an alarm, the store gives back what it can spare.
   void limit_memory(const config::MemorySizes& sizes, bool in_alarm);
   /// The memory of the write buffers and the cache.
@@ -71,8 +70,6 @@ class AppStore {
   broker::QueuePages* pages() const;
 
  private:
-  const std::shared_ptr<std::atomic<bool>> memory_short_{
-      std::make_shared<std::atomic<bool>>(false)};
   std::shared_ptr<storage::Room> room_;
   std::unique_ptr<storage::Store> store_;
   std::unique_ptr<storage::Committer> committer_;

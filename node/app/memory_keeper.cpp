@@ -72,9 +72,8 @@ void MemoryKeeper::follow_monitor(const Parts& parts) {
 void MemoryKeeper::relieve(const Parts& parts) {
   constexpr Millis kBetweenReturnsMs = 210;
   const std::uint64_t used = links_.monitor.memory_counted();
-  // The write buffers take up to four times their size while large bodies are written.
+  // The write buffers take up to four times their size under load.
   const bool is_short = used + 4 * write_buffer_ > limits_.watermark;
-  parts.store.set_memory_short(is_short);
   const bool is_alarm = links_.monitor.memory_alarm();
   if (std::exchange(in_alarm_, is_alarm) != is_alarm) parts.store.limit_memory(sizes_, is_alarm);
   const bool wants_pages =

@@ -67,6 +67,9 @@ class WriteBatch {
   std::size_t bytes_{0};
 };
 
+/// A store on disc can write a tail of this size straight into a table file.
+inline constexpr std::size_t kLongTailBytes = 16U << 10;
+
 enum class Durability {
   buffered,  ///< survives the process, not the machine, once `write` returns
   synced,    ///< survives power loss once `write` returns: fsync completed, also for all earlier writes
@@ -115,6 +118,8 @@ class Store {
   virtual ~Store() = default;
 
   virtual Result<void> write(const WriteBatch& batch, Durability durability) = 0;
+  /// Whether batches with this many bytes in long tails cost less as one write than as several.
+  virtual bool prefers_one_write(std::size_t /*long_tail_bytes*/) const { return false; }
   /// Nothing when the key is absent.
   virtual Result<std::optional<std::string>> get(Keyspace space, std::string_view key) const = 0;
   /// Keys in [from, to), in order; an empty `to` means the end of the keyspace.

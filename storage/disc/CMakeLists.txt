@@ -1,2 +1,2 @@
 warren_room(warren_storage_disc DEPS warren_storage_api RocksDB::rocksdb-shared
-            FOLDERS bodies pacing runs)
+            FOLDERS bodies growing pacing runs)

@@ -41,15 +41,16 @@ BatchEncoder::BatchEncoder(const WriteBatch& batch, std::optional<GroupUid> vita
       ++bodies_[identity_of(op)].count;
   std::erase_if(bodies_, [](const auto& body) {
     const std::size_t size = body.first.second;
-    return size < kLargeBodyBytes && (body.second.count - 1) * size < kSavedBytesMin;
+    return size < kLongTailBytes && (body.second.count - 1) * size < kSavedBytesMin;
   });
   for (const WriteBatch::Op& op : batch.ops()) {
     Body* body = body_of(op);
     if (body == nullptr || body->name) continue;
     bytes_ += kBytesPerBodyUser;
-    const bool is_large = op.tail.size() >= kLargeBodyBytes;
-    if (is_large || !body->users.empty()) bytes_ -= op.tail.size();
-    if (is_large && body->users.empty()) large_bodies_.push_back(body);
+    if (!body->users.empty())
+      bytes_ -= op.tail.size();
+    else if (op.tail.size() >= kLongTailBytes)
+      long_bodies_.push_back(body);
     body->bytes = op.tail;
     body->users += op.key;
   }
@@ -67,10 +68,8 @@ void BatchEncoder::collect_named(const std::function<bool(Body&)>& adopt) {
   }
   for (auto& [name, body] : named_) {
     if (adopt(body)) continue;
-    if (body.bytes.size() >= kLargeBodyBytes)
-      large_bodies_.push_back(&body);
-    else
-      bytes_ += body.bytes.size();
+    if (body.bytes.size() >= kLongTailBytes) long_bodies_.push_back(&body);
+    bytes_ += body.bytes.size();
   }
 }
 
@@ -83,6 +82,17 @@ bool BatchEncoder::may_share_tail(const WriteBatch::Op& op) const {
 
 bool BatchEncoder::has_long_tail() const {
   return std::ranges::any_of(batch_.ops(), [this](const auto& op) { return may_share_tail(op); });
+}
+
+std::size_t BatchEncoder::long_body_bytes() const {
+  std::size_t bytes = 0;
+  for (const Body* body : long_bodies_) bytes += body->bytes.size();
+  return bytes;
+}
+
+bool BatchEncoder::has_large_body() const {
+  return std::ranges::any_of(
+      long_bodies_, [](const Body* body) { return body->bytes.size() >= kLargeBodyBytes; });
 }
 
 BatchEncoder::Identity BatchEncoder::identity_of(const WriteBatch::Op& op) {
@@ -101,9 +111,10 @@ void BatchEncoder::write_to(rocksdb::WriteBatch& out,
                             rocksdb::ColumnFamilyHandle* arrivals, std::uint64_t first_body) {
   for (const WriteBatch::Op& op : batch_.ops()) {
     auto* family = families[static_cast<std::size_t>(op.space)];
+    Body* const body = body_of(op);
     if (op.erase) {
       out.Delete(family, op.key);
-    } else if (Body* body = body_of(op)) {
+    } else if (body != nullptr && (body->count != 1 || body->pieces != 1)) {
       if (body->number == 0) {
         body->number = first_body++;
         put_parts(out, arrivals != nullptr ? arrivals : family, log_key(kBodyGroup, body->number),
@@ -112,6 +123,8 @@ void BatchEncoder::write_to(rocksdb::WriteBatch& out,
       const std::string_view before_body = op.tail.substr(0, op.tail.size() - body->bytes.size());
       put_parts(out, family, op.key,
                 {reference_prefix(body->number, body->pieces), op.head, before_body});
+    } else if (body != nullptr && body->number != 0) {
+      put_parts(out, family, op.key, {sole_reference_prefix(body->number), op.head, {}});
     } else if (arrivals != nullptr && may_share_tail(op)) {
       put_parts(out, arrivals, log_key(kBodyGroup, first_body), {body_prefix(op.key), op.tail, {}});
       put_parts(out, family, op.key, {sole_reference_prefix(first_body++), op.head, {}});

@@ -1,7 +1,7 @@
 #pragma once
 // Converts the operations of a batch into RocksDB operations. A tail that several log entries have
-// in common is stored once, and a large tail is left to a PieceWriter. A named body is stored apart
-// even for one entry, so that later writes can refer to it. Owner: DiscStore, for one write.
+// in common is stored once, and long tails may be left to a LongBodyWrite. A named body is stored
+// apart even for one entry, so that later writes can refer to it. Owner: DiscStore, for one write.
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
@@ -23,13 +23,13 @@ namespace warren::storage {
 
 class BatchEncoder {
  public:
-  /// A tail of this size is stored in pieces.
+  /// A tail of this size always goes into a growing table, where it is stored in pieces.
   static constexpr std::size_t kLargeBodyBytes = 4U << 20;
 
   struct Body {
     std::string users;  ///< the keys of the entries that use the body
     std::string_view bytes;
-    std::size_t count{0};
+    std::size_t count{0};     ///< of the users; 0 for a named body
     std::uint64_t number{0};  ///< 0 until its row is written
     std::uint32_t pieces{1};
     std::optional<BodyName> name;
@@ -46,9 +46,11 @@ class BatchEncoder {
 
   /// Whether an entry has a tail that would go into the family of bodies.
   bool has_long_tail() const;
-  /// The bodies that must be written in pieces before write_to() is called.
-  const std::vector<Body*>& large_bodies() { return large_bodies_; }
-  /// The approximate size of the keys and values that write_to() adds.
+  /// The bodies of kLongTailBytes or more. write_to() adds those that have no number by then.
+  const std::vector<Body*>& long_bodies() { return long_bodies_; }
+  std::size_t long_body_bytes() const;
+  bool has_large_body() const;
+  /// The approximate size of all keys and values, including the long bodies.
   std::size_t bytes() const { return bytes_; }
   /// Numbers the bodies from `first_body` on, and adds more rows than it has bodies. If
   /// `arrivals` is not null, the bodies go into that family, and so does every other long tail.
@@ -69,7 +71,7 @@ class BatchEncoder {
   const std::optional<GroupUid> vital_group_;
   std::map<Identity, Body> bodies_;
   std::map<BodyName, Body> named_;
-  std::vector<Body*> large_bodies_;
+  std::vector<Body*> long_bodies_;
   std::size_t bytes_;
 };
 

@@ -36,6 +36,7 @@ BodyTables::Table BodyTables::read_table(rocksdb::DB& db, rocksdb::ColumnFamilyH
     if (!path.ends_with(file.name) || keepers == collected.end()) continue;
     table.keepers = decode_census(keepers->second).value_or(std::vector<GroupRows>());
     table.has_exact_keepers = collected.contains(kExactKeepersProperty);
+    table.file.needs_compression = collected.contains(kCompressibleProperty);
     const auto sample = collected.find(kByteSampleProperty);
     table.lacks_sample = sample == collected.end();
     if (!table.lacks_sample) table.sample = decode_byte_sample(sample->second);

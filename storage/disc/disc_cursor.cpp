@@ -37,22 +37,29 @@ Result<SplitBytes> DiscCursor::read(std::string_view key) {
   if (!reference || reference->body == 0)
     return SplitBytes::copy_of(reference ? reference->head : *row, {});
   // The other users of a shared body find it in the block cache, which only a look-up fills.
-  if (reference->is_sole_user)
-    if (SplitBytes value = body_from_run(*reference); value.block) return value;
-  return look_up_body(key, *reference);
+  return reference->is_sole_user ? sole_body(key, *reference) : look_up_body(key, *reference);
 }
 
-SplitBytes DiscCursor::body_from_run(const BodyReference& reference) {
-  const std::string key = log_key(kBodyGroup, reference.body);
-  std::optional<std::string_view> row;
-  const auto find = [&] { row = find_in(bodies_, key); };
+Result<SplitBytes> DiscCursor::sole_body(std::string_view key, const BodyReference& reference) {
+  const std::string body_key = log_key(kBodyGroup, reference.body);
+  auto grown = open_->read_growing(body_key);
+  if (!grown) return grown;
+  if (const auto body = decode_body(body_key, grown->rest))
+    return SplitBytes(reference.head, std::move(grown->block), body->bytes);
+  rocksdb::PinnableSlice pinned;
+  Result<std::optional<std::string_view>> found = std::optional<std::string_view>();
+  const auto find = [&] {
+    const auto row = find_in(bodies_, body_key);
+    const auto body = row ? decode_body(body_key, *row) : std::nullopt;
+    found = body ? std::optional(body->bytes) : open_->pin_body(key, reference.body, pinned);
+  };
   buffers_.track(std::cref(find));
-  const auto body = row ? decode_body(key, *row) : std::nullopt;
-  if (!body) return {};
-  BlockRef buffer = buffers_.owner_of(body->bytes);
-  if (buffer && buffer->capacity() <= kBlockFactorMax * body->bytes.size())
-    return {reference.head, std::move(buffer), body->bytes};
-  return SplitBytes::copy_of(reference.head, body->bytes);
+  if (!found) return found.error();
+  if (!*found) return SplitBytes();
+  BlockRef buffer = buffers_.owner_of(**found);
+  if (buffer && buffer->capacity() <= kBlockFactorMax * (*found)->size())
+    return SplitBytes(reference.head, std::move(buffer), **found);
+  return SplitBytes::copy_of(reference.head, **found);
 }
 
 /// The last piece is read first, because only its size differs from that of the others.

@@ -19,13 +19,13 @@ class DiscCursor final : public LogCursor {
 
  private:
   std::optional<std::string_view> find_in(RowRun& run, std::string_view key);
-  /// The result has no block if the run does not have the body.
-  SplitBytes body_from_run(const BodyReference& reference);
+  /// Reads a body that has one user and one piece, if possible without a copy.
+  Result<SplitBytes> sole_body(std::string_view key, const BodyReference& reference);
   Result<SplitBytes> look_up_body(std::string_view key, const BodyReference& reference);
 
   const std::shared_ptr<OpenDatabase> open_;
   RowRun entries_, bodies_;
-  TableBuffers buffers_;  ///< of `bodies_`
+  TableBuffers buffers_;  ///< of the bodies
 };
 
 }  // namespace warren::storage

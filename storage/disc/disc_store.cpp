@@ -4,8 +4,8 @@
 #include "storage/disc/body_adoption.h"
 #include "storage/disc/disc_cursor.h"
 #include "storage/disc/disc_store_impl.h"
+#include "storage/disc/long_body_write.h"
 #include "storage/disc/pacing/flush.h"
-#include "storage/disc/piece_writer.h"
 
 #include <rocksdb/convenience.h>
 #if __has_include(<rocksdb/advanced_cache.h>)  // RocksDB 8 has moved the class Cache there.
@@ -40,12 +40,12 @@ rocksdb::Status empty_write_ahead_log(OpenDatabase& open) {
   if (!open.copies->active() || !open.floors->is_loaded()) return rocksdb::Status::OK();
   open.floors->on_wanted(nullptr);  // nobody answers any more
   open.health.closing();           // a flush that fails has lost nothing
-  return flush(*open.db, open.bodies.with(open.families));
+  return open.flush_to_tables(open.families);
 }
 
 /// Also waits for the listeners of the flush, and for the deletion of the logs that it has emptied.
 Result<void> flush_completely(OpenDatabase& open, const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
-  const auto status = flush(*open.db, open.bodies.with(families));
+  const auto status = open.flush_to_tables(families);
   if (!status.ok()) return make_error(Errc::io, status.ToString());
   await_background_jobs(*open.db);
   return {};
@@ -139,13 +139,18 @@ class DiscIterator final : public Iterator {
 
 }  // namespace
 
-DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
+DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, const DiscOptions& options, Logger& log,
                      std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret)
     : open_(std::move(open)), lost_(open_->lost), copies_(open_->copies), scrub_(open_->scrub),
-      stall_watch_(open_->stall_watch), buffer_limit_(open_->buffer_limit), path_(std::move(path)),
-      log_(log), number_(last_number), synced_through_(last_number), check_(last_check), secret_(secret.encode()) {}
+      stall_watch_(open_->stall_watch), buffer_limit_(open_->buffer_limit), path_(options.path),
+      log_(log), number_(last_number), synced_through_(last_number), check_(last_check), secret_(secret.encode()),
+      table_choice_(options.growing_write_bytes) {}
 
 DiscStore::~DiscStore() { close(); }
+
+void allow_growing_tables(Store& store) {
+  if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->set_layout(BodyLayout::growing_tables);
+}
 
 void limit_memory(Store& store, const StoreMemoryLimits& limits) {
   if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->limit_memory(limits);
@@ -163,7 +168,7 @@ void DiscStore::limit_memory(const StoreMemoryLimits& limits) {
 
 std::uint64_t DiscStore::memory_bytes() const {
   const auto open = usable();
-  return open ? buffer_limit_->used() + (*open)->cache->GetUsage() : 0;
+  return open ? buffer_limit_->used() + (*open)->cache->GetUsage() + (*open)->table_writer->memory_bytes() : 0;
 }
 
 Scrub* scrub_of(Store& store) {
@@ -194,21 +199,15 @@ void DiscStore::begin_batch(std::size_t bytes) {
 
 Result<void> DiscStore::commit_batch(OpenDatabase& open, Durability durability) {
   batch_.PutLogData(seal_of(batch_.Data()));
-  // Here, and not within RocksDB, where those who can make room would wait for this write.
-  if (open.room && !open.room->await(batch_.GetDataSize())) {
-    open.health.report("write", rocksdb::Status::NoSpace("the disc is full"));
-    return make_error(Errc::io, "the disc is full");
-  }
+  if (auto room = open.await_room(batch_.GetDataSize()); !room) return room;
   open.make_room_in_buffers();
   buffer_limit_->note_written(batch_.GetDataSize(), batch_.Count());
   rocksdb::WriteOptions how;
   how.sync = durability == Durability::synced;
   open.log_files->announce(number_ + 1);
-  const auto status = open.db->Write(how, &batch_);
-  if (!status.ok()) {
-    open.health.report("write", status);
-    return open.health.why();
-  }
+  const auto began = TableChoice::Clock::now();
+  if (const auto status = open.db->Write(how, &batch_); !status.ok()) return open.fail("write", status);
+  if (how.sync) table_choice_.note_sync(batch_.GetDataSize(), TableChoice::Clock::now() - began);
   ++number_;
   open.stall_watch->note_written(*open.db, {open.log(), open.bodies.handle()}, batch_.GetDataSize());
   open.log_files->set_last_number(number_);
@@ -230,18 +229,17 @@ void DiscStore::add_retired() {
   forgotten_.clear();
 }
 
-/// The sync of the batch with the entries also covers the pieces before it.
-Result<void> DiscStore::write_piece(OpenDatabase& open, std::string_view key, std::string_view prefix,
-                                    std::string_view bytes) {
-  const std::size_t size = key.size() + prefix.size() + bytes.size();
-  begin_batch(size + kOpOverhead + kBatchOverhead);
-  const rocksdb::Slice whole_key = slice(key);
-  const std::array<rocksdb::Slice, 2> value{slice(prefix), slice(bytes)};
-  batch_.Put(open.body_family(), rocksdb::SliceParts(&whole_key, 1),
-             rocksdb::SliceParts(value.data(), 2));
-  bytes_written_.fetch_add(size, std::memory_order_relaxed);
-  open.log_files->add_bytes(size);
-  return commit_batch(open, Durability::buffered);
+bool DiscStore::prefers_one_write(std::size_t long_tail_bytes) const {
+  const std::lock_guard lock(writer_mutex_);
+  return layout_ == BodyLayout::growing_tables && table_choice_.is_enough(long_tail_bytes);
+}
+
+/// A large body would take five times its size in memory on its way through RocksDB.
+bool DiscStore::uses_growing_table(OpenDatabase& open, const BatchEncoder& encoder) {
+  const std::size_t bytes = encoder.long_body_bytes();
+  if (bytes == 0 || open.bodies.handle() == nullptr) return false;
+  const bool is_chosen = layout_ == BodyLayout::growing_tables && table_choice_.takes(bytes, TableChoice::Clock::now());
+  return is_chosen || encoder.has_large_body();
 }
 
 Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
@@ -251,17 +249,23 @@ Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   BodyAdoption adoption(**open);
   BatchEncoder encoder(batch, (*open)->vital_group,
                        [&adoption](BatchEncoder::Body& body) { return adoption.adopt(body); });
-  if (orders_bodies_ && (*open)->bodies.handle() == nullptr && encoder.has_long_tail())
+  if (layout_ != BodyLayout::log_tables && (*open)->bodies.handle() == nullptr && encoder.has_long_tail())
     if (auto created = (*open)->create_body_family(); !created) return created;
-  PieceWriter pieces(**open, [this, &open](auto... row) { return write_piece(**open, row...); });
-  for (BatchEncoder::Body* body : encoder.large_bodies())
-    if (auto written = pieces.write(*body); !written) return written;
+  LongBodyWrite long_bodies(**open);
+  std::size_t logged_bytes = encoder.bytes();
+  if (uses_growing_table(**open, encoder)) {
+    if (auto written = long_bodies.write(encoder.long_bodies()); !written) return written;
+    if (layout_ != BodyLayout::growing_tables)
+      if (const auto status = (*open)->handover->settle_all(); !status.ok()) return (*open)->fail("write", status);
+    logged_bytes = logged_bytes + long_bodies.place_bytes() - encoder.long_body_bytes();
+  }
   const std::size_t kept_capacity = batch_capacity_;
-  begin_batch(encoder.bytes() + batch.ops().size() * kOpOverhead + kBatchOverhead);
+  begin_batch(logged_bytes + batch.ops().size() * kOpOverhead + kBatchOverhead);
   encoder.write_to(batch_, (*open)->families, (*open)->bodies.handle(), (*open)->next_body());
+  long_bodies.add_places(batch_);
   add_retired();
   bytes_written_.fetch_add(encoder.bytes(), std::memory_order_relaxed);
-  (*open)->log_files->add_bytes(encoder.bytes());
+  (*open)->log_files->add_bytes(logged_bytes);
   const bool replaces = (*open)->lost->replaced_by(batch);
   // After a loss of power an older version of the row would pass for the new one.
   auto written = commit_batch(**open, replaces ? Durability::synced : durability);
@@ -413,7 +417,8 @@ Result<void> DiscStore::compact_log() {
 
 std::size_t DiscStore::reclaim() {
   auto open = usable();
-  return open ? (*open)->reclaimer->run_once() : 0;
+  if (!open || !(*open)->handover->settle(TableHandover::kWaitingTables).ok()) return 0;
+  return (*open)->reclaimer->run_once();
 }
 
 bool DiscStore::flush_if_idle() {
@@ -473,6 +478,7 @@ void DiscStore::close() {
   last->health.closing();  // a flush that finds no room now has lost nothing
   last->floors->on_wanted(nullptr);
   last->scrub->stop();
+  last->handover->stop();
   last->reclaimer->stop();
   rocksdb::CancelAllBackgroundWork(last->db.get(), true);
 }

@@ -7,7 +7,6 @@
 #include "storage/api/store.h"
 #include "storage/disc/room.h"
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -50,8 +49,9 @@ struct DiscOptions {
   std::optional<GroupUid> vital_group;
   /// What to do on a full disc; null: a full disc breaks the store.
   std::shared_ptr<Room> room;
-  /// While this is set, large bodies take only a few MiB of the write buffers, at the price of small table files.
-  std::shared_ptr<const std::atomic<bool>> memory_short;
+  /// A write with this many bytes in long bodies puts them into a growing table. By default, the limit follows the
+  /// time that a sync takes (TableChoice).
+  std::optional<std::size_t> growing_write_bytes;
   /// Called once, from any thread, when the store breaks: the node must stop. Corruption when files are damaged; the
   /// next opening then finds it at once.
   std::function<void(const Error& why)> on_broken;
@@ -64,6 +64,10 @@ struct DiscOptions {
 /// After damage was met in use, all table files are read first: that takes as long as it takes, and is logged.
 /// Repeat: a torn, unacknowledged tail of the write-ahead log is cut off, logged and then gone.
 Result<std::unique_ptr<Store>> open_disc_store(DiscOptions options, Logger& log);
+
+/// From now on, bodies may stay in growing tables, which release 0.8.0 does not read. Does nothing unless it is a disc
+/// store. Any thread may call.
+void allow_growing_tables(Store& store);
 
 struct StoreMemoryLimits {
   /// Above this size of all write buffers together, a write waits for the flushes, but only briefly.

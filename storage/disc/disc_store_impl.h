@@ -4,6 +4,8 @@
 
 #include "storage/api/log_keys.h"
 #include "storage/api/named_bodies.h"
+#include "storage/disc/batch_encoder.h"
+#include "storage/disc/growing/table_choice.h"
 #include "storage/disc/log_secret.h"
 #include "storage/disc/open_database.h"
 
@@ -24,15 +26,23 @@ namespace warren::storage {
 Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions options,
                                                   Logger& log);
 
+/// Where a store puts new bodies.
+enum class BodyLayout {
+  log_tables,      ///< For tests of the readers: in the log's family, as before 0.8.0, unless the store has their own.
+  body_tables,     ///< In the family of bodies.
+  growing_tables,  ///< Likewise, but long ones may stay in growing tables.
+};
+
 /// Thread safety and errors: as Store. A failed read breaks it, too, unless the damage can be
 /// confined to rows of groups (TableScrub).
 class DiscStore final : public Store, public BodySource, public LogKeys {
  public:
-  DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
+  DiscStore(std::shared_ptr<OpenDatabase> open, const DiscOptions& options, Logger& log,
             std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret);
   ~DiscStore() override;
 
   Result<void> write(const WriteBatch& batch, Durability durability) override;
+  bool prefers_one_write(std::size_t long_tail_bytes) const override;
   Result<std::optional<std::string>> get(Keyspace space, std::string_view key) const override;
   Result<std::unique_ptr<Iterator>> scan(Keyspace space, std::string_view from,
                                          std::string_view to) const override;
@@ -53,9 +63,7 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   std::optional<std::string> shared_body(const StoredParts& parts) const override;
   std::optional<std::string> find_body(const BodyName& name) const override;
 
-  /// For tests of the readers. With false, a store without a family of bodies keeps them in the log's family, as the stores
-  /// of releases before 0.8.0 do.
-  void set_orders_bodies(bool orders) { orders_bodies_ = orders; }
+  void set_layout(BodyLayout layout) { layout_ = layout; }
   Scrub& scrub() { return *scrub_; }
   void limit_memory(const StoreMemoryLimits& limits);
   std::uint64_t memory_bytes() const;
@@ -65,7 +73,7 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   Result<void> flush_log();
   Result<void> flush_all();
   Result<void> compact_log();
-  /// One round of the reclaimer; how many files it rewrote.
+  /// One round of the handover and of the reclaimer; how many files it rewrote.
   std::size_t reclaim();
   /// One look of the reclaimer at the write buffers; whether it wrote them to a file.
   bool flush_if_idle();
@@ -78,7 +86,7 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   Result<std::shared_ptr<OpenDatabase>> usable() const;
   void begin_batch(std::size_t bytes);
   Result<void> commit_batch(OpenDatabase& open, Durability durability);
-  Result<void> write_piece(OpenDatabase& open, std::string_view key, std::string_view prefix, std::string_view bytes);
+  bool uses_growing_table(OpenDatabase& open, const BatchEncoder& encoder);
   void add_retired();
 
   mutable std::mutex open_mutex_;
@@ -92,19 +100,20 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   Logger& log_;
 
   // The writer's own. A starting node converts old logs beside the committer, so writers take turns.
-  std::mutex writer_mutex_;
+  mutable std::mutex writer_mutex_;
   rocksdb::WriteBatch batch_;
   std::size_t batch_capacity_{0};
   std::uint64_t number_;
   std::atomic<std::uint64_t> synced_through_;  // read by others
   std::uint32_t check_;
   const std::string secret_;  // encoded
+  TableChoice table_choice_;
 
   std::mutex retired_mutex_;
   std::vector<GroupUid> retired_;    // to be written with the next batch
   std::vector<GroupUid> forgotten_;  // their rows are gone: to be erased with the next batch
 
-  std::atomic<bool> orders_bodies_{true};
+  std::atomic<BodyLayout> layout_{BodyLayout::body_tables};
   std::atomic<std::uint64_t> bytes_written_{0};
   std::atomic<std::uint64_t> syncs_{0};
 };

@@ -1,8 +1,6 @@
 #include "storage/disc/batch_count.h"
 #include "storage/disc/disc_store_impl.h"
-#include "storage/disc/pacing/flush.h"
-#include "storage/disc/pacing/flush_delay.h"
-#include "storage/disc/named_body_filter.h"
+#include "storage/disc/own_row_filter.h"
 #include "storage/disc/rocks_options.h"
 #include "storage/disc/runs/table_buffers.h"
 #include "storage/disc/space_aware_file_system.h"
@@ -111,9 +109,9 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   open->log_files->set_last_number(scan->last_number);
   open->log_files->add_bytes(scan->bytes);
   const std::size_t replay_buffer = replay_buffer_bytes(options, *open->log_files);
-  open->flush_delay = std::make_shared<FlushDelay>(write_buffer, [files = open->log_files] { return files->bytes(); },
-                                                   options.memory_short);
-  database.listeners.push_back(open->flush_delay);
+  constexpr std::size_t kGrowingTableBytesMax = 32 << 20;
+  open->growing = std::make_shared<GrowingTables>(open->log_files, options.path);
+  open->table_writer = std::make_unique<TableWriter>(*open->growing, std::min(2 * write_buffer, kGrowingTableBytesMax));
   open->env = rocksdb::NewCompositeEnv(open->log_files);
   database.env = open->env.get();
   // Nobody is asked for floors before the database is open.
@@ -121,7 +119,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   auto families = column_families(
       options, std::make_shared<LogFilterFactory>(open->floors, open->body_users, options.floors_wait, writer_is_stalled),
       std::make_shared<CensusFactory>(open->floors, open->body_users), cache,
-      make_named_body_filters(open->floors, open->body_users));
+      make_own_row_filters(open->floors, open->body_users, open->growing));
   auto body_options = body_family_options(families[static_cast<std::size_t>(Keyspace::log)].options, cache);
   const bool has_bodies = BodyFamily::exists(database, options.path);
   if (has_bodies) families.emplace_back(BodyFamily::kName, body_options);
@@ -146,15 +144,16 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   if (*state != DirectoryState::made) {
     if (auto marked = mark_made(options.path); !marked) return marked.error();
   }
+  if (auto loaded = open->growing->load(*db, *open->own(), open->bodies.handle()); !loaded) return loaded.error();
+  open->handover = std::make_unique<TableHandover>(*open, options);
   open->reclaimer = std::make_unique<Reclaimer>(
       Reclaimer::Links{*db, open->families, open->bodies, *open->floors, *open->log_files, open->room,
                        *open->watch, log, *open->body_users},
       Reclaimer::Times{options.reclaim_interval, options.idle_interval, options.floors_wait, options.purge_age});
   open->scrub->run(*db, [&database = *open] {
-    if (database.floors->is_loaded()) (void)flush(*database.db, database.bodies.with(database.families));  // a failure breaks the store
+    if (database.floors->is_loaded()) (void)database.flush_to_tables(database.families);  // a failure breaks the store
   });
-  auto store = std::make_unique<DiscStore>(open, options.path, log, scan->last_number,
-                                           scan->last_check, secret);
+  auto store = std::make_unique<DiscStore>(open, options, log, scan->last_number, scan->last_check, secret);
   if (auto loaded = store->load_retired(); !loaded) return loaded.error();
   if (options.room) options.room->wait(true);
   log.info(LogArea::storage, "store opened path={} log_batches={} log_bytes={}", options.path,

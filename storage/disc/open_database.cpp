@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "storage/disc/pacing/flush.h"
+
 namespace warren::storage {
 
 Error lost_row(const std::string& doing) {
@@ -11,6 +13,7 @@ Error lost_row(const std::string& doing) {
 OpenDatabase::~OpenDatabase() {
   if (db == nullptr) return;
   scrub->stop();
+  handover.reset();
   reclaimer.reset();
   stall_watch->stop();
   for (auto* family : bodies.with(families)) db->DestroyColumnFamilyHandle(family);
@@ -27,8 +30,30 @@ Result<std::optional<std::string>> OpenDatabase::read_row(Keyspace space, std::s
   return *found ? std::optional(std::move(value)) : std::nullopt;
 }
 
+Result<SplitBytes> OpenDatabase::read_growing(std::string_view key) {
+  SplitBytes row;
+  const auto number = grown_number(key);
+  if (!number) return row;
+  if (lost->contains(Keyspace::log, key)) return lost_row("read");
+  const auto status = growing->read(*number, row);
+  if (status.ok() || status.IsNotFound()) return row;
+  if (status.IsCorruption() && scrub->lose_bodies({*number})) return lost_row("read");
+  return fail("read", status);
+}
+
 Result<bool> OpenDatabase::pin_row(Keyspace space, std::string_view key,
                                    rocksdb::PinnableSlice& row) {
+  // RocksDB has a table before it leaves the list of the growing ones.
+  auto grown = space == Keyspace::log ? read_growing(key) : SplitBytes();
+  if (!grown) return grown.error();
+  if (grown->block) {
+    const auto release = [](void* block, void*) {
+      intrusive_ptr_release(static_cast<Block*>(block));
+    };
+    row.Reset();
+    row.PinSlice(grown->rest, release, grown->block.detach(), nullptr);
+    return true;
+  }
   auto* family = space == Keyspace::log && is_arrival_key(key)
                      ? body_family()
                      : families[static_cast<std::size_t>(space)];
@@ -46,8 +71,7 @@ Result<bool> OpenDatabase::pin_row(Keyspace space, std::string_view key,
   if (status.ok() || status.IsNotFound()) return status.ok();
   const bool of_group = space == Keyspace::log || space == Keyspace::queue_state;
   if (of_group && scrub->confine_later(status)) return lost_row("read");
-  health.report("read", status);
-  return health.why();
+  return fail("read", status);
 }
 
 Result<std::optional<std::string_view>> OpenDatabase::pin_body(std::string_view key,
@@ -86,8 +110,7 @@ void OpenDatabase::make_room_in_buffers() {
   // A flush begins a new write-ahead file, which must not wait for space on the writer's thread.
   if (!buffer_limit->needs_room() || (room && room->is_short()) || !floors->is_loaded()) return;
   buffer_limit->make_room(*db, bodies.with(families), [this] {
-    // Further writes and fresh floors would both need this thread, so the flush need not wait.
-    flush_delay->end_delay();
+    // Fresh floors would need this thread, so the flush need not wait for them.
     floors->current();
     return !health.broken();
   });
@@ -97,8 +120,24 @@ Result<void> OpenDatabase::create_body_family() {
   if (room && room->is_short()) return {};
   const auto status = bodies.create(*db);
   if (status.ok()) return {};
-  health.report("create the family of bodies", status);
+  return fail("create the family of bodies", status);
+}
+
+Error OpenDatabase::fail(const std::string& doing, const rocksdb::Status& status) {
+  health.report(doing, status);
   return health.why();
+}
+
+Result<void> OpenDatabase::await_room(std::uint64_t bytes) {
+  if (!room || room->await(bytes)) return {};
+  health.report("write", rocksdb::Status::NoSpace("the disc is full"));
+  return make_error(Errc::io, "the disc is full");
+}
+
+rocksdb::Status OpenDatabase::flush_to_tables(
+    const std::vector<rocksdb::ColumnFamilyHandle*>& flushed) {
+  const auto status = handover->settle_all();
+  return status.ok() ? flush(*db, bodies.with(flushed)) : status;
 }
 
 }  // namespace warren::storage

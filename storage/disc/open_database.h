@@ -14,13 +14,15 @@
 #include "storage/disc/directory.h"
 #include "storage/disc/disc_store.h"
 #include "storage/disc/floor_table.h"
+#include "storage/disc/growing/growing_tables.h"
+#include "storage/disc/growing/table_writer.h"
 #include "storage/disc/log_files.h"
 #include "storage/disc/lost_ranges.h"
 #include "storage/disc/pacing/buffer_limit.h"
-#include "storage/disc/pacing/flush_delay.h"
 #include "storage/disc/pacing/stall_watch.h"
 #include "storage/disc/reclaimer.h"
 #include "storage/disc/safety_copies.h"
+#include "storage/disc/table_handover.h"
 #include "storage/disc/table_scrub.h"
 #include "storage/disc/watch.h"
 
@@ -56,13 +58,15 @@ struct OpenDatabase {
   std::shared_ptr<Watch> watch;
   ChainCheck chain;  // RocksDB keeps a pointer to it
   std::shared_ptr<LogFiles> log_files;
-  std::shared_ptr<FlushDelay> flush_delay;
+  std::shared_ptr<GrowingTables> growing;
+  std::unique_ptr<TableWriter> table_writer;
   const std::shared_ptr<StallWatch> stall_watch = std::make_shared<StallWatch>();
   const std::shared_ptr<BufferLimit> buffer_limit = std::make_shared<BufferLimit>();
   std::shared_ptr<rocksdb::Cache> cache;
   std::unique_ptr<rocksdb::Env> env;
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<Reclaimer> reclaimer;
+  std::unique_ptr<TableHandover> handover;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // by keyspace, then the store's own
   BodyFamily bodies;
 
@@ -80,6 +84,17 @@ struct OpenDatabase {
   }
   /// Does nothing on a full disc, where RocksDB would wait for room on behalf of all its threads.
   Result<void> create_body_family();
+  /// Breaks the store, and returns the reason.
+  Error fail(const std::string& doing, const rocksdb::Status& status);
+  /// The writer waits here for space, and not within RocksDB, where those who can make room would
+  /// wait for it. A failure breaks the store.
+  Result<void> await_room(std::uint64_t bytes);
+  /// Moves the growing tables and the write buffers of `flushed` and of the bodies into RocksDB's
+  /// tables.
+  rocksdb::Status flush_to_tables(const std::vector<rocksdb::ColumnFamilyHandle*>& flushed);
+  /// The row of a body in a growing table. It has no block if the body is elsewhere. Errors: as
+  /// Store::get.
+  Result<SplitBytes> read_growing(std::string_view key);
   /// The writer calls it before a write, to keep the write buffers within their limit.
   void make_room_in_buffers();
   /// As read_row(), but a row of a table file is not copied. Returns false if the key is absent.

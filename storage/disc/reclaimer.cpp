@@ -269,9 +269,9 @@ bool Reclaimer::note_outcome(const rocksdb::Status& status) {
 }
 
 std::size_t Reclaimer::reclaim_bodies(ReclaimRound round) {
+  table_bytes_seen_ = links_.watch.log_bytes_flushed();
   auto* const family = links_.bodies.handle();
   if (family == nullptr) return 0;
-  table_bytes_seen_ = links_.watch.log_bytes_flushed();
   body_tables_.refresh(db_, *family);
   const auto is_gone = [this](GroupUid uid) {
     rocksdb::ReadOptions read;
@@ -314,7 +314,8 @@ std::size_t Reclaimer::run_once() {
   // Files grow old while no floor moves.
   constexpr int kLooksPerPurgeAge = 24;
   const auto now = std::chrono::steady_clock::now();
-  const bool is_current = floors_.changes() == seen_changes_ && now - examined_at_ < times_.purge_age / kLooksPerPurgeAge;
+  const bool is_current = floors_.changes() == seen_changes_ && links_.watch.log_bytes_flushed() == table_bytes_seen_ &&
+                          now - examined_at_ < times_.purge_age / kLooksPerPurgeAge;
   if (!floors_.is_loaded() || is_current) return 0;
   examined_at_ = now;
   seen_changes_ = floors_.changes();

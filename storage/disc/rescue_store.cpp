@@ -14,6 +14,7 @@
 #include "storage/disc/bodies/body_family.h"
 #include "storage/disc/bodies/shared_body.h"
 #include "storage/disc/directory.h"
+#include "storage/disc/growing/growing_tables.h"
 #include "storage/disc/lost_ranges.h"
 #include "storage/disc/safety_copies.h"
 #include "storage/disc/wal_salvage.h"
@@ -26,6 +27,7 @@ constexpr std::array<const char*, kKeyspaceCount + 2> kRescuedFamilies{
     "hs", "log", "qs", "meta", "default", BodyFamily::kName};
 
 std::size_t rescued_family_of(Keyspace space, std::string_view key) {
+  if (space == Keyspace::log && decode_place_key(key)) return kKeyspaceCount;
   return space == Keyspace::log && is_arrival_key(key) ? kRescuedFamilies.size() - 1
                                                        : static_cast<std::size_t>(space);
 }
@@ -60,14 +62,14 @@ Error unreadable_rows(const rocksdb::Status& status) {
 
 class RescueStore final : public Store, public LogKeys {
  public:
-  RescueStore(DirectoryLock lock, std::string folder)
-      : lock_(std::move(lock)), folder_(std::move(folder)) {}
+  RescueStore(DirectoryLock lock, std::string path, std::string folder)
+      : lock_(std::move(lock)), path_(std::move(path)), folder_(std::move(folder)) {}
   ~RescueStore() override { close(); }
   RescueStore(const RescueStore&) = delete;
   RescueStore& operator=(const RescueStore&) = delete;
 
-  Result<void> open_tables(const std::string& path, StoreDamage& damage);
-  Result<void> replay_wal(const std::string& path, StoreDamage& damage);
+  Result<void> open_tables(StoreDamage& damage);
+  Result<void> replay_wal(StoreDamage& damage);
   /// Joins a log entry with its shared body.
   Result<std::string> whole_value(Keyspace space, std::string_view row) const;
 
@@ -95,10 +97,13 @@ class RescueStore final : public Store, public LogKeys {
   }
   Result<std::unique_ptr<Iterator>> open_iterator(Keyspace space, std::string_view from,
                                                   std::string_view to, bool reads_values) const;
-  Result<void> link_files(const std::string& path) const;
+  Result<void> link_files() const;
   rocksdb::Status open_database();
+  /// Returns an empty string if the row is missing or damaged.
+  std::string body_row(std::uint64_t number) const;
 
   const DirectoryLock lock_;
+  const std::string path_;  // of the damaged store
   const std::string folder_;
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
@@ -144,9 +149,9 @@ class RescueIterator final : public Iterator {
   Result<std::string> value_{std::string()};
 };
 
-Result<void> RescueStore::link_files(const std::string& path) const {
+Result<void> RescueStore::link_files() const {
   std::error_code failed;
-  const std::filesystem::path store = std::filesystem::absolute(path, failed);
+  const std::filesystem::path store = std::filesystem::absolute(path_, failed);
   for (std::filesystem::directory_iterator at(store, failed), end; !failed && at != end;) {
     const std::string name = at->path().filename().string();
     if (name.ends_with(".sst"))
@@ -157,7 +162,7 @@ Result<void> RescueStore::link_files(const std::string& path) const {
   }
   if (!failed) return {};
   return make_error(
-      Errc::io, "cannot link the files of " + path + " in " + folder_ + ": " + failed.message());
+      Errc::io, "cannot link the files of " + path_ + " in " + folder_ + ": " + failed.message());
 }
 
 rocksdb::Status RescueStore::open_database() {
@@ -168,8 +173,8 @@ rocksdb::Status RescueStore::open_database() {
   return status;
 }
 
-Result<void> RescueStore::open_tables(const std::string& path, StoreDamage& damage) {
-  if (auto linked = link_files(path); !linked) return linked;
+Result<void> RescueStore::open_tables(StoreDamage& damage) {
+  if (auto linked = link_files(); !linked) return linked;
   const rocksdb::Status listed = open_database();
   if (listed.ok()) return {};
   damage.notes.emplace_back(
@@ -181,10 +186,10 @@ Result<void> RescueStore::open_tables(const std::string& path, StoreDamage& dama
   if (status.ok()) status = open_database();
   if (status.ok()) return {};
   return make_error(Errc::corruption,
-                    "cannot read the table files in " + path + ": " + status.ToString());
+                    "cannot read the table files in " + path_ + ": " + status.ToString());
 }
 
-Result<void> RescueStore::replay_wal(const std::string& path, StoreDamage& damage) {
+Result<void> RescueStore::replay_wal(StoreDamage& damage) {
   // A log file stays until all its rows are in tables, so the tables may have newer versions.
   std::array<std::uint64_t, kRescuedFamilies.size()> flushed{};
   std::vector<rocksdb::LiveFileMetaData> tables;
@@ -201,8 +206,25 @@ Result<void> RescueStore::replay_wal(const std::string& path, StoreDamage& damag
     status = row.erase ? db_->Delete(in_memory, family(row.space), row.key)
                        : db_->Put(in_memory, family(row.space, row.key), row.key, row.value);
   };
-  if (auto read = salvage_wal(path, apply, damage); !read || status.ok()) return read;
+  if (auto read = salvage_wal(path_, apply, damage); !read || status.ok()) return read;
   return make_error(Errc::io, "cannot replay the write-ahead log: " + status.ToString());
+}
+
+std::string RescueStore::body_row(std::uint64_t number) const {
+  std::string stored;
+  const auto finds = [&](const std::string& key) {
+    return db_->Get(rocksdb::ReadOptions(), family(Keyspace::log, key), key, &stored).ok();
+  };
+  if (finds(log_key(kBodyGroup, number))) return stored;
+  const std::string key = place_key(number);
+  const auto place = finds(key) ? decode_place(key, stored) : std::nullopt;
+  if (!place) return {};
+  std::unique_ptr<rocksdb::FSRandomAccessFile> file;
+  const std::string table = growing_table_path(path_, place->table);
+  SplitBytes row;
+  if (rocksdb::FileSystem::Default()->NewRandomAccessFile(table, {}, &file, nullptr).ok())
+    (void)read_grown_body(*file, *place, row);
+  return std::string(row.rest);
 }
 
 Result<std::string> RescueStore::whole_value(Keyspace space, std::string_view row) const {
@@ -210,10 +232,8 @@ Result<std::string> RescueStore::whole_value(Keyspace space, std::string_view ro
   if (!reference) return std::string(row);
   std::string whole(reference->head);
   for (std::uint32_t piece = 0; reference->body != 0 && piece < reference->pieces; ++piece) {
-    const std::string key = log_key(kBodyGroup, reference->body + piece);
-    std::string stored;
-    const bool found = db_->Get(rocksdb::ReadOptions(), family(space, key), key, &stored).ok();
-    const auto body = found ? decode_body(key, stored) : std::nullopt;
+    const std::string stored = body_row(reference->body + piece);
+    const auto body = decode_body(log_key(kBodyGroup, reference->body + piece), stored);
     if (!body) return make_error(Errc::corruption, "read: a shared body is missing or damaged");
     whole.append(body->bytes);
   }
@@ -274,10 +294,10 @@ Result<RescuedStore> open_for_rescue(const std::string& path, const std::string&
   std::string folder = scratch + "/warren-rescue-XXXXXX";
   if (::mkdtemp(folder.data()) == nullptr)
     return make_error(Errc::io, "cannot make a folder in " + scratch + ": " + std::strerror(errno));
-  auto store = std::make_unique<RescueStore>(std::move(*lock), folder);
+  auto store = std::make_unique<RescueStore>(std::move(*lock), path, folder);
   StoreDamage damage;
-  if (auto opened = store->open_tables(path, damage); !opened) return opened.error();
-  if (auto replayed = store->replay_wal(path, damage); !replayed) return replayed.error();
+  if (auto opened = store->open_tables(damage); !opened) return opened.error();
+  if (auto replayed = store->replay_wal(damage); !replayed) return replayed.error();
   add_earlier_losses(path, damage);
   return RescuedStore{std::move(store), std::move(damage)};
 }

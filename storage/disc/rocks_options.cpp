@@ -6,6 +6,7 @@
 #include "storage/disc/table_census.h"
 
 #include <rocksdb/slice_transform.h>
+#include <rocksdb/sst_partitioner.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
@@ -55,7 +56,7 @@ rocksdb::ColumnFamilyOptions hard_state_family(const std::shared_ptr<rocksdb::Ca
   return out;
 }
 
-/// The rows about named bodies are the only numerous ones, while the node's copies are being filled.
+/// The only numerous rows are those about named bodies and the places of bodies in growing tables.
 rocksdb::ColumnFamilyOptions own_family(std::shared_ptr<rocksdb::CompactionFilterFactory> filter,
                                         const std::shared_ptr<rocksdb::Cache>& cache, std::size_t write_buffer) {
   auto out = small_family(cache, write_buffer);
@@ -166,6 +167,8 @@ rocksdb::ColumnFamilyOptions body_family_options(rocksdb::ColumnFamilyOptions lo
   // Keys only ascend, so a new file overlaps no other. RocksDB moves it to the last level unread.
   out.num_levels = 2;
   out.level0_file_num_compaction_trigger = 1;
+  // The bodies of growing tables ascend in a range of their own, which differs in the ninth byte of the key.
+  out.sst_partitioner_factory = rocksdb::NewSstPartitionerFixedPrefixFactory(9);
   // Such files do not slow reads while they wait for the compaction thread.
   out.level0_slowdown_writes_trigger = out.level0_stop_writes_trigger = 1 << 20;
   // Neighbours may belong to other queues, so a read has less use for a large block.

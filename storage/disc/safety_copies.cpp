@@ -160,6 +160,12 @@ void SafetyCopies::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info
   if (info.status.ok() && info.file_size != 0) protect_table(info.file_path);
 }
 
+void SafetyCopies::OnExternalFileIngested(rocksdb::DB* /*db*/,
+                                          const rocksdb::ExternalFileIngestionInfo& info) {
+  SafetyCopy::remove(info.internal_file_path);
+  protect_table(info.internal_file_path);
+}
+
 void SafetyCopies::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
   SafetyCopy::remove(info.file_path);
 }

@@ -42,12 +42,12 @@ class Census final : public rocksdb::TablePropertiesCollector {
     else
       sampler_.add({uid, index}, key.size() + value.size());
     if (const auto reference = decode_reference(value.ToStringView())) has_references_ |= reference->body >= kFirstArrival;
-    if (groups_.empty() || groups_.back().uid != uid) groups_.push_back({uid, index, index, 0, 0});
-    auto& group = groups_.back();
-    group.last = index;
-    ++group.count;
-    group.bytes += key.size() + value.size();
+    count_row(uid, index, key.size() + value.size());
     return rocksdb::Status::OK();
+  }
+  void add_body(const SharedBody& body, std::uint64_t bytes) {
+    count_body(body, bytes);
+    count_row(kBodyGroup, body.number, bytes);
   }
   rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {
     (*properties)[kCensusProperty] = encode_census(sampled(groups_, kCensusGroupsMax));
@@ -71,6 +71,13 @@ class Census final : public rocksdb::TablePropertiesCollector {
   const char* Name() const override { return "warren.census"; }
 
  private:
+  void count_row(GroupUid uid, std::uint64_t index, std::uint64_t bytes) {
+    if (groups_.empty() || groups_.back().uid != uid) groups_.push_back({uid, index, index, 0, 0});
+    auto& group = groups_.back();
+    group.last = index;
+    ++group.count;
+    group.bytes += bytes;
+  }
   void count_body(const SharedBody& body, std::uint64_t bytes) {
     BodyUser keeper = body.user(0);
     if (body.user_count() > 1 || users_.is_being_written(body.number)) {
@@ -187,6 +194,15 @@ std::uint64_t sampled_live_bytes(const ByteSample& sample, std::uint64_t bytes, 
   const auto live = static_cast<std::uint64_t>(std::ranges::count_if(sample, is_live));
   const std::uint64_t margin = bytes / 16 + 1;
   return std::min(bytes, bytes * live / sample.size() + margin);
+}
+
+rocksdb::UserCollectedProperties census_of_bodies(const FloorTable& floors, const BodyUsers& users,
+                                                  std::span<const std::pair<SharedBody, std::uint64_t>> bodies) {
+  Census census(floors, users);
+  for (const auto& [body, bytes] : bodies) census.add_body(body, bytes);
+  rocksdb::UserCollectedProperties properties;
+  (void)census.Finish(&properties);  // It cannot fail.
+  return properties;
 }
 
 rocksdb::TablePropertiesCollector* CensusFactory::CreateTablePropertiesCollector(Context) {

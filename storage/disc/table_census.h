@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,6 +38,8 @@ inline constexpr const char* kKeepersProperty = "warren.keepers";
 inline constexpr const char* kExactKeepersProperty = "warren.exact_keepers";
 /// Present if the file has an entry whose body is in the family of bodies.
 inline constexpr const char* kReferencesProperty = "warren.references";
+/// Present if the file was a growing table, whose bodies are not compressed, and compression would shrink it.
+inline constexpr const char* kCompressibleProperty = "warren.compressible";
 /// The limit below for the keepers in the family of bodies, where every file may have every group.
 inline constexpr std::size_t kArrivalKeepersMax = 512;
 /// The census of a file with more groups is a sample of about this many.
@@ -58,6 +61,10 @@ bool may_have_dead_bodies(const GroupRows& keeper, const FloorSnapshot& floors);
 /// A cautious estimate of the live part of a file's `bytes`. It is never 0 for a file that has bytes, and is `bytes`
 /// for an empty sample.
 std::uint64_t sampled_live_bytes(const ByteSample& sample, std::uint64_t bytes, const FloorSnapshot& floors);
+
+/// The properties of a table file that holds these bodies. The second of a pair is the size of the body's row.
+rocksdb::UserCollectedProperties census_of_bodies(const FloorTable& floors, const BodyUsers& users,
+                                                  std::span<const std::pair<SharedBody, std::uint64_t>> bodies);
 
 class CensusFactory final : public rocksdb::TablePropertiesCollectorFactory {
  public:

@@ -280,17 +280,36 @@ Result<void> TableScrub::examine(const rocksdb::LiveFileMetaData& table, const R
                                   table.relative_filename, damage->blocks.front().offset));
   if (auto noted = links_.lost.add(damage->rows); !noted) return noted;
   if (auto emptied = empty_blocks(links_.directory, damage->blocks); !emptied) return emptied;
-  {
-    const std::lock_guard lock(mutex_);
-    state_.faults += damage->blocks.size();
-    bodies_lost_ = true;
-  }
-  wake_.notify_all();
+  note_confined(damage->blocks.size());
   links_.log.error(LogArea::storage,
                    "damaged blocks taken out of a table file={} blocks={} first_offset={}: check "
                    "the disc and the memory of this host",
                    table.relative_filename, damage->blocks.size(), damage->blocks.front().offset);
   return {};
+}
+
+Result<void> TableScrub::lose_bodies(const std::vector<std::uint64_t>& numbers) {
+  if (numbers.empty()) return {};
+  std::vector<LostRows> rows;
+  for (const std::uint64_t number : numbers) {
+    if (rows.empty() || rows.back().to != log_key(kBodyGroup, number))
+      rows.push_back({Keyspace::log, log_key(kBodyGroup, number), {}});
+    rows.back().to = log_key(kBodyGroup, number + 1);
+  }
+  if (auto noted = links_.lost.add(rows); !noted) return noted;
+  note_confined(numbers.size());
+  links_.log.error(LogArea::storage,
+                   "damaged blocks found in a growing table blocks={}: check the disc and the "
+                   "memory of this host",
+                   numbers.size());
+  return {};
+}
+
+void TableScrub::note_confined(std::size_t blocks) {
+  const std::lock_guard lock(mutex_);
+  state_.faults += blocks;
+  bodies_lost_ = true;
+  wake_.notify_all();
 }
 
 std::vector<rocksdb::LiveFileMetaData> TableScrub::tables() const {

@@ -56,6 +56,8 @@ class TableScrub final : public Scrub {
   /// Confines the damage on the caller's thread, which reads one whole table file. Returns whether
   /// the failed read may be retried.
   bool confine_now(const rocksdb::Status& status);
+  /// Marks bodies as lost whose blocks in a growing table are damaged. Errors: as LostRanges::add.
+  Result<void> lose_bodies(const std::vector<std::uint64_t>& numbers);
   /// Reports a batch that the store has written.
   void note_written(const WriteBatch& batch) { users_.note_written(batch); }
 
@@ -71,6 +73,7 @@ class TableScrub final : public Scrub {
   Result<void> lose_body_users();
   bool confine_file(const std::string& name);
   Result<void> examine(const rocksdb::LiveFileMetaData& table, const ReadPace& pace);
+  void note_confined(std::size_t blocks);
   bool pace(std::uint64_t bytes);
   std::vector<rocksdb::LiveFileMetaData> tables() const;
   bool is_live(const std::string& name) const;

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/varint.h"
 #include "storage/disc/batch_stamp.h"
+#include "storage/disc/growing/grown_body.h"
 #include "storage/disc/log_files.h"
 #include "storage/disc/log_secret.h"
 #include "storage/disc/wal_format.h"
@@ -87,9 +88,12 @@ std::optional<std::vector<BatchRow>> rows_of_batch(const FoundBatch& batch) {
     row.erase = tag == kErase || tag == kFamilyErase;
     if (!row.erase) row.value = in.bytes(take_varint(in));
     row.sequence = sequence + seen++;
-    if (family == 0) continue;  // the store's own rows
-    row.space = family == kBodies ? Keyspace::log : static_cast<Keyspace>(family - 1);
-    rows.push_back({row, batch.is_damaged(from, offset())});
+    const bool is_damaged = batch.is_damaged(from, offset());
+    // Of the store's own rows, only the places of bodies are needed.
+    if (family == 0 && (is_damaged || !decode_place_key(row.key))) continue;
+    row.space =
+        family == 0 || family == kBodies ? Keyspace::log : static_cast<Keyspace>(family - 1);
+    rows.push_back({row, is_damaged});
   }
   if (!in.ok() || seen != count) return std::nullopt;
   return rows;

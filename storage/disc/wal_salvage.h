@@ -13,7 +13,7 @@
 namespace warren::storage {
 
 struct LoggedRow {
-  Keyspace space{};
+  Keyspace space{};  ///< the log also stands for the rows of bodies and of their places
   bool erase{false};
   std::string_view key, value;
   std::uint64_t sequence{0};  ///< RocksDB's number of the row; the largest number if it is unknown

@@ -91,6 +91,10 @@ void Watch::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& info) {
   log_bytes_flushed_.fetch_add(table.raw_key_size + table.raw_value_size, std::memory_order_relaxed);
 }
 
+void Watch::OnExternalFileIngested(rocksdb::DB*, const rocksdb::ExternalFileIngestionInfo& info) {
+  log_bytes_flushed_.fetch_add(info.table_properties.data_size, std::memory_order_relaxed);
+}
+
 void RocksLog::Logv(const char* format, va_list arguments) {
   char line[512];
   std::vsnprintf(line, sizeof line, format, arguments);

@@ -23,6 +23,8 @@ void GroupWrite::add(WriteBatch&& batch) {
   // A write of its own would cost a small batch more than it saves.
   constexpr std::size_t kSmallBytes = 16U << 10;
   bytes_ += batch.bytes();
+  for (const WriteBatch::Op& op : batch.ops())
+    if (op.tail.size() >= kLongTailBytes) long_tail_bytes_ += op.tail.size();
   if (last_part_.empty()) {
     last_part_ = std::move(batch);
   } else if (last_part_.bytes() + batch.bytes() <= kPartBytes ||
@@ -34,7 +36,13 @@ void GroupWrite::add(WriteBatch&& batch) {
   }
 }
 
-Result<void> GroupWrite::write_to(Store& store, Durability durability) const {
+Result<void> GroupWrite::write_to(Store& store, Durability durability) {
+  if (!full_parts_.empty() && store.prefers_one_write(long_tail_bytes_)) {
+    WriteBatch whole;
+    for (WriteBatch& part : std::exchange(full_parts_, {})) whole.append(std::move(part));
+    whole.append(std::move(last_part_));
+    last_part_ = std::move(whole);
+  }
   for (const WriteBatch& part : full_parts_)
     if (auto written = store.write(part, Durability::buffered); !written) return written;
   return store.write(last_part_, durability);
@@ -43,7 +51,7 @@ Result<void> GroupWrite::write_to(Store& store, Durability durability) const {
 void GroupWrite::clear() {
   full_parts_.clear();
   last_part_.clear();
-  bytes_ = 0;
+  bytes_ = long_tail_bytes_ = 0;
 }
 
 }  // namespace warren::storage

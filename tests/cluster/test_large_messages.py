@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import random
 import re
 from concurrent.futures import ThreadPoolExecutor
 
@@ -51,7 +52,6 @@ def test_many_large_messages_at_once_pass_the_watermark_by_less_than_the_largest
 @case(3, weight=10, oracle=False, conf=("vm_memory_high_watermark.absolute = 128MiB\n"
                                         f"max_message_size = {46 * MIB}\n" + STEADY))
 def test_the_largest_message_takes_no_node_further_than_its_size_past_the_watermark(bed):
-    """The bound also holds when a slow disc fills all eight write buffers."""
     channel = bed.channel("n1", confirm=True, blocked_connection_timeout=None)
     channel.queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
     body = os.urandom(46 * MIB)
@@ -123,9 +123,8 @@ def test_large_bodies_are_compressed_only_if_they_shrink(bed):
     for body in bodies:
         channel.basic_publish("", "q", body, PERSISTENT)
     bed["n1"].stop()
-    stored = sum(table.stat().st_size for table in store_of(bed["n1"]).glob("*.sst"))
-    check(2 * MIB < stored < 3 * MIB, stored, "bytes are stored")
     bed.start("n1")
+    until(lambda: table_mib(bed["n1"]) == 2, "only the text is compressed", 90, last=lambda: table_mib(bed["n1"]))
     channel = bed.channel("n1")
     for body in bodies:
         check(channel.basic_get("q", auto_ack=True)[2] == body, "a body has changed")
@@ -144,3 +143,33 @@ def test_an_emptied_queue_does_not_keep_its_last_large_message(bed):
         channel.basic_ack(channel.basic_get(queue)[0].delivery_tag)
     until(lambda: memory_mib(bed, "VmRSS") - unused < len(queues) / 2, "the memory is returned", 90,
           last=lambda: memory_mib(bed, "VmRSS") - unused)
+
+
+@case(3, weight=15, oracle=False)
+def test_bodies_in_growing_tables_outlast_the_death_of_all_nodes(bed):
+    """Each commit has 5 MiB, which takes a growing table on any disc. The first half is consumed."""
+    def body(number):
+        return random.Random(number).randbytes(MIB // 2)
+
+    def consume(channel, numbers):
+        for number in numbers:
+            method, _, got = until(lambda: (answer := channel.basic_get("q"))[0] and answer, "a message arrives")
+            check(got == body(number), "message", number, "has changed")
+            channel.basic_ack(method.delivery_tag)
+
+    channel = bed.channel("n1")
+    channel.queue_declare("q", durable=True)
+    channel.tx_select()
+    for first in range(0, 300, 10):
+        for number in range(first, first + 10):
+            channel.basic_publish("", "q", body(number), PERSISTENT)
+        channel.tx_commit()
+        consume(channel, range(first, first + 10) if first < 150 else ())
+    bed.power_off("n1", "n2", "n3")
+    check(any(list(store_of(host).glob("*.open")) for host in bed), "no node has a growing table")
+    bed.start("n1", "n2", "n3")
+    channel = bed.channel("n2")
+    consume(channel, range(150, 300))
+    eq(channel.queue_declare("q", passive=True).method.message_count, 0)
+    until(lambda: not any(table_mib(host) > 1 or list(store_of(host).glob("*.open")) for host in bed),
+          "the space comes back", 120, 0.5, last=lambda: [table_mib(host) for host in bed])

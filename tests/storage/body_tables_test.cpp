@@ -104,12 +104,12 @@ TEST_F(BodyTablesTest, BodyStaysInItsFirstTableWhileTheBacklogGrows) {
 }
 
 TEST_F(BodyTablesTest, AStoreWithTheEarlierLayoutGetsTheNewOneAndReadsBoth) {
-  disc(*store_).set_orders_bodies(false);
+  disc(*store_).set_layout(BodyLayout::log_tables);
   publish_to_each_queue();
   ASSERT_TRUE(disc(*store_).flush_all());
   EXPECT_FALSE(BodyFamily::exists({}, path_));
   publish_to_each_queue();
-  disc(*store_).set_orders_bodies(true);
+  disc(*store_).set_layout(BodyLayout::body_tables);
   publish_to_each_queue();
   EXPECT_TRUE(BodyFamily::exists({}, path_));
   reopen(crash_copy(path_));
@@ -278,7 +278,7 @@ TEST_F(BodyTablesTest, BodiesOfQueuesThatWereDeletedAndForgottenGoAfterARestart)
 }
 
 TEST_F(BodyTablesTest, LiveBodyInPiecesIsNotRewritten) {
-  ASSERT_TRUE(store_->write(one_entry(1, ++last_, std::string(6 << 20, 'x')), Durability::synced));
+  ASSERT_TRUE(store_->write(one_entry(1, ++last_, incompressible(6 << 20)), Durability::synced));
   ASSERT_TRUE(disc(*store_).flush_all());
   reopen(path_);
   consume(1, 1, {1});
@@ -326,6 +326,17 @@ TEST(ReclaimPlanTest, DeletesAFileUnreadOnlyIfItIsCertainlyDeadAndOverlapsNoOthe
   files.back().is_exact = false;
   const std::vector<ReclaimStep> steps{{1, 9, 0, true}, {10, 29, 0, false}, {30, 39, 0, false}};
   EXPECT_EQ(plan_reclaiming(files, ReclaimRound::cheap).steps, steps);
+}
+
+TEST(ReclaimPlanTest, AFileIsCompressedInAnyRoundUnlessConsumersAreAboutToEmptyIt) {
+  std::vector files{body_file(1, 9, kFullFile / 4), body_file(10, 19, kFullFile)};
+  for (BodyFile& file : files) {
+    file.earlier_live_bytes = kFullFile;
+    file.needs_compression = true;
+  }
+  const std::vector<ReclaimStep> steps{{10, 19, kFullFile, false}};
+  EXPECT_EQ(plan_reclaiming(files, ReclaimRound::cheap).steps, steps);
+  EXPECT_EQ(plan_reclaiming(files, ReclaimRound::regular).steps, steps);
 }
 
 TEST(ReclaimPlanTest, CheapRoundsExamineNoMoreFilesPerByteInALargerStore) {

@@ -24,7 +24,8 @@ constexpr const char* kChildPath = "WARREN_TEST_STORE_CHILD";
 constexpr int kConfirmed = 90;  // the descriptor that the child reports on
 
 std::string row_value(std::uint64_t index) {
-  return std::to_string(index) + std::string(index * 37 % 5000, static_cast<char>('a' + index % 26));
+  const std::size_t long_part = index % 8 == 0 ? kLongTailBytes : 0;
+  return std::to_string(index) + std::string(long_part + index * 37 % 5000, static_cast<char>('a' + index % 26));
 }
 
 /// Not a test: what the killed process does, as a process of its own. Writes rows behind the last
@@ -37,6 +38,8 @@ TEST(DiscCrashChild, DISABLED_Writes) {
   options.path = path;
   options.log_write_buffer_bytes = 1u << 20;  // so that kills also hit flushes
   options.wal_bytes_max = 8u << 20;
+  options.growing_write_bytes = kLongTailBytes;
+  options.idle_interval = std::chrono::milliseconds(1);  // so that kills also hit the handover of growing tables
   auto opened = open_disc_store(options, log);
   if (!opened) {
     std::fprintf(stderr, "%s\n", opened.error().text.c_str());
@@ -47,7 +50,7 @@ TEST(DiscCrashChild, DISABLED_Writes) {
   std::uint64_t next = existing.empty() ? 1 : load_be<std::uint64_t>(existing.rbegin()->first.data() + 8) + 1;
   (*opened)->floors_loaded();
   // Only the first process writes the earlier layout.
-  dynamic_cast<DiscStore&>(**opened).set_orders_bodies(!existing.empty());
+  dynamic_cast<DiscStore&>(**opened).set_layout(existing.empty() ? BodyLayout::log_tables : BodyLayout::growing_tables);
   std::mutex mutex;
   std::condition_variable room;
   int flying = 0;

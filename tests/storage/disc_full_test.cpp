@@ -28,6 +28,7 @@ class DiscFullTest : public DiscLayoutTest {
     options.log_write_buffer_bytes = 8u << 20;
     options.spare_log_bytes_max = 0;
     options.reclaim_interval = {};
+    options.growing_write_bytes = kLongTailBytes;
     options.room = room_;
     options.on_broken = [this](const Error&) { ++broken_; };
     auto opened = open_disc_store(options, log_);
@@ -69,7 +70,7 @@ class DiscFullTest : public DiscLayoutTest {
   std::shared_ptr<Room> room_;
   std::unique_ptr<Store> store_;
 };
-INSTANTIATE_TEST_SUITE_P(, DiscFullTest, testing::Bool(), DiscLayoutTest::name_of);
+INSTANTIATE_TEST_SUITE_P(, DiscFullTest, all_layouts(), DiscLayoutTest::name_of);
 
 TEST_P(DiscFullTest, AcknowledgementsLiveOnTheReserve) {
   ASSERT_TRUE(open(32 * kMiB));
@@ -133,6 +134,45 @@ TEST_P(DiscFullTest, AStoreOnAFullDiscOpensAndCanBeEmptied) {
   disc(*store_).reclaim();
   await_free(60 * kMiB);
   EXPECT_EQ(read(*store_, kLog, log_key(1, 76)), "an acknowledgement");
+  EXPECT_EQ(broken_, 0);
+}
+
+class GrowingFullTest : public DiscFullTest {};
+INSTANTIATE_TEST_SUITE_P(, GrowingFullTest, testing::Values(BodyLayout::growing_tables),
+                         DiscLayoutTest::name_of);
+
+TEST_P(GrowingFullTest, ADeadTableFreesItsSpaceWhileTheWriterWaits) {
+  ASSERT_TRUE(open(0));
+  store_->floors_loaded();
+  for (std::uint64_t i = 1; i <= 34; ++i)
+    ASSERT_TRUE(store_->write(one_entry(1, i, body(i)), Durability::synced));
+  disc_->fill();
+  std::thread writer([&] {
+    for (std::uint64_t i = 35; i <= 46; ++i)
+      EXPECT_TRUE(store_->write(one_entry(1, i, body(i)), Durability::synced));
+  });
+  await_line("the reserve is used up");
+  store_->set_floor(1, Floor{32, nullptr});
+  disc(*store_).reclaim();
+  writer.join();
+  for (std::uint64_t i = 33; i <= 46; ++i)
+    EXPECT_TRUE(read(*store_, kLog, log_key(1, i)) == body(i)) << i;
+  EXPECT_EQ(broken_, 0);
+}
+
+TEST_P(GrowingFullTest, AHandoverWaitsForRoomForTheIndex) {
+  ASSERT_TRUE(open(0));
+  WriteBatch batch;  // The index of so many bodies does not fit into their last page.
+  for (std::uint64_t i = 1; i <= 900; ++i)
+    batch.append(one_entry(1, i, body(i).substr(0, kLongTailBytes)));
+  ASSERT_TRUE(store_->write(batch, Durability::synced));
+  disc_->fill();
+  std::thread flusher([&] { EXPECT_TRUE(disc(*store_).flush_all()); });
+  await_line("the reserve is used up");
+  disc_->empty();
+  flusher.join();
+  EXPECT_TRUE(files(path(), ".open").empty());
+  EXPECT_TRUE(read(*store_, kLog, log_key(1, 900)) == body(900).substr(0, kLongTailBytes));
   EXPECT_EQ(broken_, 0);
 }
 

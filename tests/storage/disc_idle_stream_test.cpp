@@ -46,7 +46,7 @@ TEST_P(DiscIdleStreamTest, OldFilesAreRewrittenOnlyWhenRetentionHasRemovedSometh
   EXPECT_EQ(count(kStream), 110U);
   EXPECT_EQ(disc(*store_).reclaim(), 0U);
   keep_chunks(3, 180);
-  EXPECT_EQ(disc(*store_).reclaim(), GetParam() ? 2U : 1U);
+  EXPECT_EQ(disc(*store_).reclaim(), GetParam() == BodyLayout::body_tables ? 2U : 1U);
   EXPECT_EQ(count(kStream), 109U);
   EXPECT_EQ(disc(*store_).reclaim(), 0U);
 }
@@ -56,8 +56,8 @@ TEST_P(DiscIdleStreamTest, RocksDbRewritesNoMessagesForTheirAge) {
   std::string options;
   for (const auto& [file, size] : file_sizes(dir_.store()))
     if (file.filename().string().starts_with("OPTIONS-")) options = content(file);
-  const std::size_t family =
-      options.find(GetParam() ? "[CFOptions \"bodies\"]" : "[CFOptions \"log\"]");
+  const std::size_t family = options.find(
+      GetParam() == BodyLayout::body_tables ? "[CFOptions \"bodies\"]" : "[CFOptions \"log\"]");
   ASSERT_NE(family, std::string::npos);
   options = options.substr(family, options.find("[TableOptions", family) - family);
   EXPECT_NE(options.find(" periodic_compaction_seconds=0\n"), std::string::npos);
@@ -77,7 +77,9 @@ TEST_P(DiscIdleStreamTest, TheQueuesOnBothSidesAreReclaimedWithoutTheStreamsFile
   EXPECT_TRUE(std::ranges::includes(files(dir_.store(), ".sst"), streams_files));
 }
 
-INSTANTIATE_TEST_SUITE_P(Layouts, DiscIdleStreamTest, testing::Bool(), DiscLayoutTest::name_of);
+INSTANTIATE_TEST_SUITE_P(Layouts, DiscIdleStreamTest,
+                         testing::Values(BodyLayout::log_tables, BodyLayout::body_tables),
+                         DiscLayoutTest::name_of);
 
 }  // namespace
 }  // namespace warren::storage

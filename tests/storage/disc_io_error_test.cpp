@@ -10,7 +10,7 @@ namespace {
 constexpr auto kMeta = Keyspace::meta;
 constexpr auto kLog = Keyspace::log;
 
-enum class Fail { nothing, log_append, log_sync, table_write, table_read };
+enum class Fail { nothing, log_append, log_sync, table_write, table_read, growing_write, growing_sync };
 
 struct Plan {
   std::atomic<Fail> fail{Fail::nothing};
@@ -29,8 +29,14 @@ class FailingFile final : public rocksdb::FSWritableFileOwnerWrapper {
     return FSWritableFileOwnerWrapper::Append(data, options, debug);
   }
   using FSWritableFileOwnerWrapper::Append;
+  rocksdb::IOStatus PositionedAppend(const rocksdb::Slice& data, std::uint64_t offset, const rocksdb::IOOptions& options,
+                                     rocksdb::IODebugContext* debug) override {
+    if (plan_.fail == Fail::growing_write) return eio();
+    return FSWritableFileOwnerWrapper::PositionedAppend(data, offset, options, debug);
+  }
+  using FSWritableFileOwnerWrapper::PositionedAppend;
   rocksdb::IOStatus Sync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
-    if (is_log_ && plan_.fail == Fail::log_sync) return eio();
+    if (plan_.fail == (is_log_ ? Fail::log_sync : Fail::growing_sync)) return eio();
     return FSWritableFileOwnerWrapper::Sync(options, debug);
   }
 
@@ -85,7 +91,7 @@ class FailingFileSystem final : public rocksdb::FileSystemWrapper {
  private:
   void wrap(const std::string& name, std::unique_ptr<rocksdb::FSWritableFile>* file) {
     const bool log = ends_with(name, ".log");
-    if (!log && !ends_with(name, ".sst")) return;
+    if (!log && !ends_with(name, ".sst") && !ends_with(name, ".open")) return;
     *file = std::make_unique<FailingFile>(std::move(*file), plan_, log);
   }
   Plan& plan_;
@@ -144,6 +150,29 @@ TEST_F(DiscIoErrorTest, AFailedFlushBreaksTheStore) {
 TEST_F(DiscIoErrorTest, AFailedReadBreaksTheStore) {
   ASSERT_TRUE(store_->write(one_put(kLog, log_key(1, 1), std::string(100'000, 'v')), Durability::synced).has_value());
   ASSERT_TRUE(disc(*store_).flush_log().has_value());
+  plan_.fail = Fail::table_read;
+  EXPECT_EQ(store_->get(kLog, log_key(1, 1)).error().code, Errc::io);
+  expect_broken();
+}
+
+class GrowingIoErrorTest : public DiscIoErrorTest, public testing::WithParamInterface<Fail> {};
+INSTANTIATE_TEST_SUITE_P(, GrowingIoErrorTest, testing::Values(Fail::growing_write, Fail::growing_sync));
+
+TEST_P(GrowingIoErrorTest, AFailedWriteOfABodyBreaksTheStoreAndLeavesNoEntry) {
+  allow_growing_tables(*store_);
+  ASSERT_TRUE(store_->write(one_entry(1, 1, incompressible(50'000)), Durability::synced));
+  plan_.fail = GetParam();
+  EXPECT_FALSE(store_->write(one_entry(1, 2, incompressible(60'000)), Durability::synced));
+  expect_broken();
+  store_.reset();
+  store_ = must_open(dir_.store());
+  EXPECT_TRUE(read(*store_, kLog, log_key(1, 1)) == incompressible(50'000));
+  EXPECT_EQ(read(*store_, kLog, log_key(1, 2)), std::nullopt);
+}
+
+TEST_F(DiscIoErrorTest, AFailedReadOfAGrowingTableBreaksTheStore) {
+  allow_growing_tables(*store_);
+  ASSERT_TRUE(store_->write(one_entry(1, 1, incompressible(50'000)), Durability::synced));
   plan_.fail = Fail::table_read;
   EXPECT_EQ(store_->get(kLog, log_key(1, 1)).error().code, Errc::io);
   expect_broken();

@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "storage/disc/batch_encoder.h"
-#include "storage/disc/piece_writer.h"
+#include "storage/disc/long_body_write.h"
 #include "tests/storage/disc_support.h"
 
 namespace warren::storage {
@@ -52,7 +52,7 @@ class DiscLargeBodyTest : public DiscLayoutTest {
   std::string path_;
   std::unique_ptr<Store> store_;
 };
-INSTANTIATE_TEST_SUITE_P(, DiscLargeBodyTest, testing::Bool(), DiscLayoutTest::name_of);
+INSTANTIATE_TEST_SUITE_P(, DiscLargeBodyTest, all_layouts(), DiscLayoutTest::name_of);
 
 TEST_P(DiscLargeBodyTest, IsReadWholeAlsoAfterACrash) {
   const std::vector<std::size_t> sizes{kLarge - 1, kLarge, kLarge + 1};
@@ -66,45 +66,25 @@ TEST_P(DiscLargeBodyTest, IsReadWholeAlsoAfterACrash) {
   EXPECT_TRUE(!(*all)->valid() && (*all)->status());
 }
 
-/// The body is larger than all write buffers together, so flushes must run before its entry exists.
-TEST_P(DiscLargeBodyTest, SurvivesFlushesBeforeItsEntryAndGoesWithIt) {
+TEST_P(DiscLargeBodyTest, IsLargerThanAllWriteBuffersAndGoesWithItsEntry) {
   constexpr std::size_t kBytes = 72U << 20;
   store_->floors_loaded();
   write({kBytes});
+  if (GetParam() != BodyLayout::log_tables) EXPECT_LT(memory_of(*store_), kLarge);
   ASSERT_TRUE(disc(*store_).flush_all());
   EXPECT_TRUE(is_whole(1, kBytes));
   store_->set_floor(1, {1, nullptr});
   disc(*store_).reclaim();
   ASSERT_TRUE(disc(*store_).compact_log());
   reopen(path_);
-  EXPECT_LT(table_bytes(), PieceWriter::kPieceBytes);
-}
-
-/// The body fills a fraction of one write buffer, so nothing else would flush it.
-TEST_P(DiscLargeBodyTest, IsFlushedEarlyWhileMemoryIsShort) {
-  constexpr std::size_t kBytes = 9U << 20;
-  store_.reset();
-  DiscOptions options;
-  options.path = path_;
-  options.reclaim_interval = {};
-  options.memory_short = std::make_shared<std::atomic<bool>>(true);
-  auto opened = open_disc_store(options, log_);
-  ASSERT_TRUE(opened);
-  store_ = std::move(*opened);
-  use_layout(*store_);
-  write({kBytes});
-  const auto flushed = [this] { return store_->stats().log_bytes_flushed; };
-  for (int look = 0; look < 6'000 && flushed() < kLarge; ++look)
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  EXPECT_GE(flushed(), kLarge);
-  EXPECT_TRUE(is_whole(1, kBytes));
+  EXPECT_LT(table_bytes(), LongBodyWrite::kPieceBytes);
 }
 
 TEST_P(DiscLargeBodyTest, PiecesWithoutAnEntryAreDroppedAfterACrash) {
   write({kLarge});
   const std::string crashed = crash_copy(path_);
   const std::string log = last_wal(crashed);
-  replace(log, content(log).substr(0, kLarge * 5 / 8));
+  replace(log, content(log).substr(0, content(log).find(log_key(1, 1))));
   reopen(crashed);
   EXPECT_EQ(*store_->get(Keyspace::log, log_key(1, 1)), std::nullopt);
   store_->floors_loaded();
@@ -114,7 +94,7 @@ TEST_P(DiscLargeBodyTest, PiecesWithoutAnEntryAreDroppedAfterACrash) {
   store_->retire(1);
   ASSERT_TRUE(disc(*store_).compact_log());
   reopen(path_);
-  EXPECT_LT(table_bytes(), PieceWriter::kPieceBytes);
+  EXPECT_LT(table_bytes(), LongBodyWrite::kPieceBytes);
 }
 
 TEST_P(DiscLargeBodyTest, DamageToOnePieceIsDamageToItsEntryAlone) {

@@ -8,7 +8,7 @@ namespace warren::storage {
 namespace {
 
 class DiscNamedBodyTest : public DiscTest,
-                          public testing::WithParamInterface<std::tuple<std::size_t, bool>> {
+                          public testing::WithParamInterface<std::tuple<std::size_t, BodyLayout>> {
  protected:
   void SetUp() override { reopen(); }
   void TearDown() override { store_.reset(); }
@@ -16,7 +16,7 @@ class DiscNamedBodyTest : public DiscTest,
   void reopen() {
     store_.reset();
     store_ = must_open(dir_.store());
-    disc(*store_).set_orders_bodies(std::get<1>(GetParam()));
+    disc(*store_).set_layout(std::get<1>(GetParam()));
     for (const GroupUid uid : consumed_) store_->set_floor(uid, {1, nullptr});
     store_->floors_loaded();
   }
@@ -90,7 +90,7 @@ TEST_P(DiscNamedBodyTest, OtherBytesUnderTheSameNameAreStoredApart) {
 INSTANTIATE_TEST_SUITE_P(WholeAndInPieces, DiscNamedBodyTest,
                          testing::Combine(testing::Values(std::size_t{50'000},
                                                           BatchEncoder::kLargeBodyBytes + 1),
-                                          testing::Bool()));
+                                          all_layouts()));
 
 }  // namespace
 }  // namespace warren::storage

@@ -75,7 +75,7 @@ class DiscSharedBodyTest : public DiscLayoutTest {
   std::string path_;
   std::unique_ptr<Store> store_;
 };
-INSTANTIATE_TEST_SUITE_P(, DiscSharedBodyTest, testing::Bool(), DiscLayoutTest::name_of);
+INSTANTIATE_TEST_SUITE_P(, DiscSharedBodyTest, all_layouts(), DiscLayoutTest::name_of);
 
 TEST_P(DiscSharedBodyTest, IsWrittenOnceAndReadWholeAlsoAfterACrash) {
   fill();
@@ -97,7 +97,10 @@ TEST_P(DiscSharedBodyTest, NeverReachesATableWhenAllQueuesHaveConsumedIt) {
   consume(1, {4});
   store_->floors_loaded();
   ASSERT_TRUE(disc(*store_).flush_all());
-  EXPECT_EQ(stored_bodies(), 1U);
+  // One live body keeps a whole growing table, until a second round finds it undrained.
+  disc(*store_).reclaim();
+  EXPECT_EQ(GetParam() == BodyLayout::growing_tables ? bodies_after_reclaiming() : stored_bodies(),
+            1U);
   EXPECT_TRUE(is_whole(1, 4));
 }
 

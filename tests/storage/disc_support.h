@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <fstream>
@@ -56,6 +57,7 @@ class DiscTest : public testing::Test {
     options.path = path;
     options.log_write_buffer_bytes = 8u << 20;
     options.reclaim_interval = {};
+    options.growing_write_bytes = kLongTailBytes;  // once the test allows growing tables
     options.on_broken = [this](const Error&) { ++broken_; };
     return open_disc_store_on(env_, options, log_);
   }
@@ -121,13 +123,18 @@ class DiscTest : public testing::Test {
   int copies_{0};
 };
 
-/// Runs a test with the bodies in the log's family, and with them in their own.
-class DiscLayoutTest : public DiscTest, public testing::WithParamInterface<bool> {
+inline auto all_layouts() {
+  return testing::Values(BodyLayout::log_tables, BodyLayout::body_tables, BodyLayout::growing_tables);
+}
+
+class DiscLayoutTest : public DiscTest, public testing::WithParamInterface<BodyLayout> {
  public:
-  static std::string name_of(const testing::TestParamInfo<bool>& layout) { return layout.param ? "BodyTables" : "LogTables"; }
+  static std::string name_of(const testing::TestParamInfo<BodyLayout>& layout) {
+    return std::array{"LogTables", "BodyTables", "GrowingTables"}.at(static_cast<std::size_t>(layout.param));
+  }
 
  protected:
-  static void use_layout(Store& store) { disc(store).set_orders_bodies(GetParam()); }
+  static void use_layout(Store& store) { disc(store).set_layout(GetParam()); }
 };
 
 }  // namespace warren::storage

@@ -16,19 +16,20 @@ Function* lz4_function(const char* name) {
 
 }  // namespace
 
-bool is_worth_compressing(std::string_view block) {
-  // RocksDB also keeps a block as it is unless compression saves an eighth.
-  constexpr int kSampleBytes = 2048, kShrunkBytes = kSampleBytes - kSampleBytes / 8;
+bool sample_shrinks(std::string_view sample) {
   static auto* const kCompress =
       lz4_function<int(const char*, char*, int, int)>("LZ4_compress_default");
-  if (block.size() < kProbedBlockBytesMin || kCompress == nullptr) return true;
+  const int size = static_cast<int>(sample.size());
+  std::array<char, kCompressionSampleBytes> shrunk{};
+  return kCompress == nullptr || kCompress(sample.data(), shrunk.data(), size, size - size / 8) > 0;
+}
+
+bool is_worth_compressing(std::string_view block) {
+  if (block.size() < kProbedBlockBytesMin) return true;
   const std::size_t samples = std::clamp<std::size_t>(block.size() >> 15, 4, 16);
   const std::size_t stride = block.size() / samples;
-  std::array<char, kShrunkBytes> shrunk{};
-  for (std::size_t i = 0; i < samples; ++i) {
-    const char* sample = block.data() + i * stride + stride / 2;
-    if (kCompress(sample, shrunk.data(), kSampleBytes, kShrunkBytes) > 0) return true;
-  }
+  for (std::size_t i = 0; i < samples; ++i)
+    if (sample_shrinks(block.substr(i * stride + stride / 2, kCompressionSampleBytes))) return true;
   return false;
 }
 

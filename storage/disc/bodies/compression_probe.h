@@ -9,6 +9,12 @@ namespace warren::storage {
 /// Smaller blocks are always compressed, because the samples would be a large part of them.
 constexpr std::size_t kProbedBlockBytesMin = 60U << 10;
 
+constexpr std::size_t kCompressionSampleBytes = 2048;
+
+/// Whether compression saves an eighth of the sample, which RocksDB too demands of a block.
+/// Requires: it has at most kCompressionSampleBytes.
+bool sample_shrinks(std::string_view sample);
+
 /// Compresses a few samples of a large block, and returns false if none of them shrinks.
 bool is_worth_compressing(std::string_view block);
 

@@ -53,8 +53,8 @@ ReclaimPlan plan_reclaiming(std::span<const BodyFile> files, ReclaimRound round)
     const bool is_alone =
         reached < file.first && (n + 1 == files.size() || file.last < files[n + 1].first);
     reached = std::max(reached, file.last);
-    if (!is_mostly_dead(file)) continue;
-    if (file.is_busy || !is_worth_rewriting(file, round))
+    if (!is_mostly_dead(file) && !file.needs_compression) continue;
+    if (file.is_busy || (is_mostly_dead(file) && !is_worth_rewriting(file, round)))
       plan.has_deferred = true;
     else
       plan.steps.push_back({file.first, file.last, file.live_bytes,

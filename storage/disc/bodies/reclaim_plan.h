@@ -15,9 +15,10 @@ struct BodyFile {
   std::uint64_t bytes{0};
   std::uint64_t live_bytes{0};
   std::uint64_t earlier_live_bytes{0};  ///< in the last regular round
-  bool is_exact{false};     ///< if it has no live bytes, all its bodies are certainly dead
-  bool is_busy{false};      ///< RocksDB is about to move or replace it
-  bool needs_purge{false};  ///< it is old, and may have dead bodies
+  bool is_exact{false};           ///< if it has no live bytes, all its bodies are certainly dead
+  bool is_busy{false};            ///< RocksDB is about to move or replace it
+  bool needs_purge{false};        ///< it is old, and may have dead bodies
+  bool needs_compression{false};  ///< it was a growing table, and compression would shrink it
 };
 
 enum class ReclaimRound {

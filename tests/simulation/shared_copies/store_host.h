@@ -53,9 +53,12 @@ class StoreHost final : public replica::Transport,
     disc.path = folder_.store();
     disc.log_write_buffer_bytes = 8U << 20;
     disc.reclaim_interval = {};
+    disc.growing_write_bytes = storage::kLongTailBytes;
     auto opened = storage::open_disc_store_on(env_.get(), disc, logger_);
     if (!opened) throw Violation{"no-silent-shrink", opened.error().text};
     store_ = std::move(*opened);
+    // Hosts and their starts take turns, so that a run has bodies of both kinds.
+    if ((options.incarnation + options.self.value) % 2 == 0) storage::allow_growing_tables(*store_);
     node = std::make_unique<replica::ReplicaNode>(
         options, *store_, static_cast<Committer&>(*this), *this, clock_, logger_,
         [](const std::function<void()>& work) { work(); }, [] {},

@@ -29,8 +29,9 @@ rocksdb::IOStatus gone() { return rocksdb::IOStatus::IOError("the machine is off
 class LossyFiles::File final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   File(std::unique_ptr<rocksdb::FSWritableFile> file, LossyFiles& files, std::shared_ptr<State> state,
-       bool log)
-      : FSWritableFileOwnerWrapper(std::move(file)), files_(files), state_(std::move(state)), log_(log) {}
+       const std::string& name)
+      : FSWritableFileOwnerWrapper(std::move(file)), files_(files), state_(std::move(state)), name_(name),
+        log_(is_log(name)) {}
 
   using FSWritableFileOwnerWrapper::Append;
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
@@ -49,9 +50,30 @@ class LossyFiles::File final : public rocksdb::FSWritableFileOwnerWrapper {
                            const rocksdb::DataVerificationInfo&, rocksdb::IODebugContext* debug) override {
     return Append(data, options, debug);
   }
+  using FSWritableFileOwnerWrapper::PositionedAppend;
+  /// The write may begin within the synced bytes, which a crash then shows as they were before.
+  rocksdb::IOStatus PositionedAppend(const rocksdb::Slice& data, std::uint64_t offset, const rocksdb::IOOptions& options,
+                                     rocksdb::IODebugContext* debug) override {
+    if (auto alive = files_.step(); !alive.ok()) return alive;
+    std::lock_guard lock(files_.mutex_);
+    if (offset < state_->synced) {
+      const std::size_t count = state_->synced - offset;
+      state_->older.resize(std::max<std::size_t>(state_->older.size(), state_->synced));
+      std::ifstream(name_, std::ios::binary).seekg(static_cast<std::streamoff>(offset))
+          .read(state_->older.data() + offset, static_cast<std::streamsize>(count));
+      state_->synced = offset;
+    }
+    auto status = FSWritableFileOwnerWrapper::PositionedAppend(data, offset, options, debug);
+    if (status.ok()) state_->written = offset + data.size();
+    return status;
+  }
   rocksdb::IOStatus Truncate(std::uint64_t size, const rocksdb::IOOptions& options,
                              rocksdb::IODebugContext* debug) override {
     if (files_.dead()) return gone();
+    if (std::lock_guard lock(files_.mutex_); !log_) {
+      state_->written = size;
+      state_->synced = std::min(state_->synced, size);
+    }
     return FSWritableFileOwnerWrapper::Truncate(size, options, debug);
   }
   // A memory file system would really take the room.
@@ -78,6 +100,7 @@ class LossyFiles::File final : public rocksdb::FSWritableFileOwnerWrapper {
  private:
   LossyFiles& files_;
   std::shared_ptr<State> state_;
+  const std::string name_;
   const bool log_;
 };
 
@@ -124,7 +147,7 @@ void LossyFiles::track(const std::string& name, std::string older, bool named,
     std::lock_guard lock(mutex_);
     files_[name] = state;
   }
-  *file = std::make_unique<File>(std::move(*file), *this, std::move(state), is_log(name));
+  *file = std::make_unique<File>(std::move(*file), *this, std::move(state), name);
 }
 
 rocksdb::IOStatus LossyFiles::NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
@@ -144,7 +167,34 @@ rocksdb::IOStatus LossyFiles::ReuseWritableFile(const std::string& name, const s
   std::string older = content(old);
   auto status = target()->ReuseWritableFile(name, old, options, result, debug);
   // The file itself is on the disc; a name that is lost would be the old one, which holds nothing either.
-  if (status.ok()) track(name, std::move(older), true, result);
+  if (!status.ok()) return status;
+  track(name, std::move(older), true, result);
+  std::lock_guard lock(mutex_);
+  files_.erase(old);
+  return status;
+}
+
+/// A file of an earlier opening is wholly on the disc.
+rocksdb::IOStatus LossyFiles::ReopenWritableFile(const std::string& name, const rocksdb::FileOptions& options,
+                                                 std::unique_ptr<rocksdb::FSWritableFile>* result,
+                                                 rocksdb::IODebugContext* debug) {
+  if (auto alive = step(); !alive.ok()) return alive;
+  auto status = target()->ReopenWritableFile(name, options, result, debug);
+  if (!status.ok()) return status;
+  std::lock_guard lock(mutex_);
+  auto& state = files_[name];
+  if (!state) state = std::make_shared<State>(State{{}, fs::file_size(name), fs::file_size(name), true});
+  state->older.clear();  // It is opened to be cut or synced.
+  *result = std::make_unique<File>(std::move(*result), *this, state, name);
+  return status;
+}
+
+rocksdb::IOStatus LossyFiles::LinkFile(const std::string& from, const std::string& to,
+                                       const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) {
+  if (auto alive = step(); !alive.ok()) return alive;
+  auto status = target()->LinkFile(from, to, options, debug);
+  std::lock_guard lock(mutex_);
+  if (const auto found = files_.find(from); status.ok() && found != files_.end()) files_[to] = found->second;
   return status;
 }
 

@@ -134,7 +134,7 @@ Result<void> StoreMedium::reopen() {
   }
   store_ = std::move(*opened);
   // The first opening writes the earlier layout, so that later ones find both.
-  dynamic_cast<storage::DiscStore&>(*store_).set_orders_bodies(std::exchange(was_opened_, true));
+  shipped().set_layout(std::exchange(was_opened_, true) ? storage::BodyLayout::growing_tables : storage::BodyLayout::log_tables);
   return {};
 }
 

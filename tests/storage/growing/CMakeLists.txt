@@ -1,0 +1,1 @@
+warren_test(growing_tables_test DEPS warren_storage_disc warren_storage_journal)
