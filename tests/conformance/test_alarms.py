@@ -213,7 +213,7 @@ def test_alarms_show_in_status_checks_and_log(env):
         eq(env.ctl("check_alarms", tool="rabbitmq-diagnostics", check=False).rc, 69)
         await_log(env.node, "resource limit alarm set on node", seen)
     eq(env.ctl("check_local_alarms", tool="rabbitmq-diagnostics").rc, 0)
-    until(lambda: "alarm cleared" in env.node.log_text()[seen:], "log line about the cleared alarm")
+    await_log(env.node, "alarm cleared", seen)
     status = json.loads(env.ctl("--silent", "--formatter", "json", "cluster_status").out)
     eq(status["alarms"], [])
 
@@ -253,7 +253,7 @@ def test_clients_leave_descriptors_to_others(env):
     ch.confirm()
     ch.declare("q", durable=True)
     held = [socket.create_connection(("127.0.0.1", node.port), 5) for _ in range(200)]
-    until(lambda: "file descriptor limit alarm set" in node.log_text(), "the alarm")
+    await_log(node, "file descriptor limit alarm set")
     for _ in range(20):
         ch.publish("", "q", os.urandom(100000), {"delivery_mode": 2})
         ch.wait("basic.ack")

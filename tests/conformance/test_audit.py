@@ -2,7 +2,7 @@
 
 import json
 
-from harness import case, eq, has, match, until
+from harness import await_log, case, eq, has, match, until
 
 OURS = {"node": "own", "oracle": False, "reason": "RabbitMQ has no audit log"}
 SECRET = "s3cret-word"
@@ -143,7 +143,7 @@ def test_audit_of_clients(env, level):
 def test_audit_is_in_the_log_by_default(env):
     node = started(env)
     node.ctl("add_vhost", "billing")
-    until(lambda: "name=billing" in node.log_text(), "the line", 30)
+    await_log(node, "name=billing")
     match(node.log_text(), r"\[info\] \S+ add_vhost user=rmq-cli address=\S+ via=cli name=billing ")
 
 

@@ -624,7 +624,7 @@ def test_CON_33_connection_name(env):
     name = env.name("my client")
     conn = env.conn(properties={"connection_name": name})
     has(str(_row_of(env, conn, "client_properties")["client_properties"]), name)
-    until(lambda: name in env.node.log_text(), "the name in the log")
+    await_log(env.node, name)
 
 
 @case()

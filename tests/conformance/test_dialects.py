@@ -1,6 +1,6 @@
 """Policies and definitions of RabbitMQ 4, the deduplication plugin's forms, and LavinMQ's arguments."""
 
-from harness import bodies, case, closes_channel, count, drain, eq, has, until, until_count
+from harness import await_log, bodies, case, closes_channel, count, drain, eq, has, until, until_count
 from test_entry_points import exported, nested
 
 NEWER = dict(oracle=False, reason="RabbitMQ 3.10 without plugins has none of this")
@@ -171,7 +171,7 @@ def test_a_policy_is_not_passed_over_in_silence(env):
     has(done.out + done.err, "it applies to no queue, because classic queues do not support max-age")
     env.ch(vhost=vhost).declare("q")
     line = f"policy 'p' in vhost '{vhost}' matches queue 'q' and is not applied"
-    until(lambda: line in env.node.log_text(), "the line in the log")
+    await_log(env.node, line)
 
 
 @case(**NEWER)

@@ -3,7 +3,7 @@
 import resource
 import urllib.request
 
-from harness import bodies, case, eq, has, until, until_count
+from harness import await_log, bodies, case, eq, has, until, until_count
 from node import free_port
 from test_federation import OURS, Site, depth
 
@@ -52,7 +52,7 @@ def test_a_new_cluster_name_leaves_the_former_queue_and_logs_that(env):
     until(lambda: consumers("before") == 1, "the link consumes")
     put(node, "cluster-name", {"name": "after"})
     until(lambda: (consumers("after"), consumers("before")) == (1, 0), "both queues exist")
-    until(lambda: "begins with 'federation: from -> before'" in node.log_text(), "the warning")
+    await_log(node, "begins with 'federation: from -> before'")
 
 
 @case(**OURS, table={"exclusive": "exclusive", "auto_delete": "auto_delete"})

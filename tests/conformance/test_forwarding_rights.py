@@ -3,7 +3,7 @@
 import socket
 
 from auth_server import WebService
-from harness import case, closes_channel, eq, has, until
+from harness import await_log, case, closes_channel, eq, has, until
 from mqtt_site import Site
 from mqtt_wire import Client
 from node import free_port
@@ -75,6 +75,5 @@ def test_a_remote_backend_is_asked_about_forwarding_and_delayed_wills(env):
         will = {"topic": f"own/{name}", "payload": name, "props": {"will_delay": 2}}
         eq(client.connect(name, user="u", password="pw", will=will, props={"session_expiry": 60}).reason, 0)
         client.disconnect(4)
-    until(lambda: "the will of MQTT client 'revoked' in vhost '/' is dropped" in env.node.log_text(),
-          "the refusal")
+    await_log(env.node, "the will of MQTT client 'revoked' in vhost '/' is dropped")
     eq(until(lambda: ch.get("q"), "the will").body, b"allowed")

@@ -6,7 +6,7 @@ import amqp10_wire
 import stomp_wire
 import stream_wire
 import transports
-from harness import bodies, case, count, drain, eq, has, until, until_count
+from harness import await_log, bodies, case, count, drain, eq, has, until, until_count
 from mqtt_site import Site
 
 OURS = dict(oracle=False, reason="RabbitMQ blocks all publishers or none")
@@ -135,7 +135,7 @@ def test_an_mqtt_client_does_not_evade_the_hold_by_disconnecting(env):
     site.hold()
     client.write(client.publish_packet("t", b"evades"))
     client.disconnect()
-    until(lambda: "held back: 1 messages with QoS 0 are dropped" in site.node.log_text(), "the log line")
+    await_log(site.node, "held back: 1 messages with QoS 0 are dropped")
     site.release()
     site.client().publish("t", b"after")
     eq(bodies(drain(site.ch, "q")), ["before", "after"])

@@ -9,7 +9,7 @@ import socketserver
 import threading
 import urllib.request
 
-from harness import case, closes_connection, eq, has, until
+from harness import await_log, case, closes_connection, eq, has, until
 from issuer import DISCOVERY, KEYS, HttpsIssuer
 from timers import SHORT_OUTAGE_WAIT
 from tokens import b64
@@ -62,7 +62,7 @@ def test_keys_follow_the_issuer_and_outlive_it(env):
     for _ in range(5):
         _refused(env, node, issuer.token(kid="unknown"), 541)
     env.conn(port=node.port, password=issuer.token(key="curve", alg="ES256", kid="third"))
-    until(lambda: "the answer is larger than" in node.log_text(), "the cause in the log")
+    await_log(node, "the answer is larger than")
     eq(node.log_text().count("cannot fetch the signing keys"), 1)
     eq(token.split(".")[2] in node.log_text(), False)
 
@@ -79,7 +79,7 @@ def test_a_node_starts_without_its_issuer_and_drops_withdrawn_keys(env):
     node.ctl("start_app")
     issuer.fault = None
     released.set()
-    until(lambda: "fetched the signing keys" in node.log_text(), "the keys")
+    await_log(node, "fetched the signing keys")
     env.conn(port=node.port, password=issuer.token())
     issuer.published = {"second": "other"}
     before = issuer.fetches()
@@ -137,7 +137,7 @@ def test_each_resource_server_has_its_provider(env):
         _refused(env, node, prod.token(aud=audience, key=key), 541 if audience == "untrusted" else 403)
     eq([request.fields for request in prod.service.asked if request.path == DISCOVERY], [{"appid": "a&b"}])
     has(proxy.heads[0], base64.b64encode(b"me:p@ss:word").decode())
-    until(lambda: "certificate verify failed" in node.log_text(), "the cause in the log")
+    await_log(node, "certificate verify failed")
     eq("ss:word" in node.ctl("environment").out + node.log_text(), False)
 
 

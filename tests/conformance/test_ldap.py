@@ -5,7 +5,7 @@ import subprocess
 
 import mqtt_wire
 import transports
-from harness import case, closes_channel, closes_connection, eq, has, until
+from harness import await_log, case, closes_channel, closes_connection, eq, has, until
 from ldap_server import AWKWARD, GROUPS, PASSWORD, PEOPLE, BrokenServer, Slapd
 from node import free_port
 from timers import SHORT_OUTAGE_WAIT
@@ -44,7 +44,7 @@ def _unavailable(env, user):
 
 
 def _logged(env, text):
-    until(lambda: text in env.node.log_text(), f"the log says '{text}'")
+    await_log(env.node, text)
 
 
 @case(**OURS)

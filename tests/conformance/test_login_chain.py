@@ -10,7 +10,7 @@ import stomp_wire
 import stream_wire
 import transports
 from auth_server import WebService
-from harness import case, closes_channel, closes_connection, eq, has, until, until_count
+from harness import await_log, case, closes_channel, closes_connection, eq, has, until, until_count
 from issuer import HttpsIssuer
 from test_amqp10_management import Management
 from test_http import ask, get
@@ -256,7 +256,7 @@ def test_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
         conn.channel().declare("q")
     site.service.answer = working
     env.conn(**ANN).channel().declare("q")
-    until(lambda: "login refused" in site.node.log_text(), "the log")
+    await_log(site.node, "login refused")
     causes = [line.split("has failed: ")[1] for line in site.node.log_text().splitlines()
               if "the login backend http has failed: " in line]
     assert causes and len(set(causes)) == len(causes), causes
@@ -301,7 +301,7 @@ def test_the_backend_is_asked_again_before_a_will_is_published(env):
         eq(client.connect(name, will={"topic": f"wills/{name}", "payload": "gone"}, **ANN).reason, 0)
     site.denied.add("wills.revoked")
     revoked.shut()
-    until(lambda: "the will of MQTT client 'revoked'" in site.node.log_text(), "the will is dropped")
+    await_log(site.node, "the will of MQTT client 'revoked'")
     for number in range(1030):  # more grants than a connection remembers
         allowed.publish(f"other/{number}", qos=0)
         if number % 20 == 0:  # Each topic costs a request to the backend; one timeout cannot cover all.

@@ -4,7 +4,7 @@ import fcntl
 import json
 import os
 
-from harness import case, closes_channel, count, eq, has, match, until, until_count
+from harness import await_log, case, closes_channel, count, eq, has, match, until, until_count
 from remote_queues import LOCAL
 
 
@@ -298,7 +298,7 @@ def test_OBS_07_channel_errors_are_logged(env):
     ch = env.ch()
     with closes_channel(404):
         ch.declare("nowhere", passive=True)
-    until(lambda: "channel 1: NOT_FOUND - no queue 'nowhere'" in env.node.log_text()[seen:], "its line")
+    await_log(env.node, "channel 1: NOT_FOUND - no queue 'nowhere'", seen)
 
 
 # -- plugins ---------------------------------------------------------------------------------------
@@ -372,7 +372,7 @@ def test_CON_02_silent_probe_is_not_logged(env):
     probe.sock.close()
     talker = env.wire()
     talker.start()
-    until(lambda: f":{talker.sock.getsockname()[1]} " in env.node.log_text()[seen:], "the talker's line")
+    await_log(env.node, f":{talker.sock.getsockname()[1]} ", seen)
     assert f":{port} " not in env.node.log_text()[seen:], "a probe must leave no line at info"
 
 

@@ -9,7 +9,7 @@ import stomp_wire
 import stream_wire
 import transports
 from amqp10_wire import Raw, Sym
-from harness import bodies, case, closes_channel, drain, eq, has, until, until_count, untyped
+from harness import await_log, bodies, case, closes_channel, drain, eq, has, until, until_count, untyped
 from mqtt_site import Site, closes, rule
 from stream_wire import pairs, text, texts
 from test_stream_protocol import Site as StreamSite
@@ -81,8 +81,7 @@ def test_converted_headers_are_cut_to_the_frame_size_of_each_consumer(site):
     eq(sorted(usual.delivery().headers), ["first", "large", "last"])
     for got in (small.delivery(), small.get("got")):
         eq(untyped(got.headers), {"first": "1", "last": "2", "x-omitted-headers": 1})
-    until(lambda: "channel=1 frame_max=4096 exchange='amq.topic' routing_key='a'" in site.node.log_text(),
-          "the warning")
+    await_log(site.node, "channel=1 frame_max=4096 exchange='amq.topic' routing_key='a'")
 
 
 @case(**OURS)
@@ -285,7 +284,7 @@ def test_a_shovel_fails_if_its_certificates_are_no_ordinary_files(env):
         uri = f"amqps://127.0.0.1:{silent.getsockname()[1]}?{option}={path}"
         eq(node.http("PUT", f"/api/parameters/shovel/%2f/s{number}", {"value": {
             "src-uri": uri, "src-queue": "a", "dest-uri": "amqp://", "dest-queue": "b"}})[0], 201)
-        until(lambda: f"{option} '{path}' cannot be used: {why}" in node.log_text(), why)
+        await_log(node, f"{option} '{path}' cannot be used: {why}")
     eq(node.http("POST", "/api/definitions", {"vhosts": [{"name": "new"}]})[0], 204)
 
 

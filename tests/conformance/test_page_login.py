@@ -5,7 +5,7 @@ import http.client
 import json
 import urllib.parse
 
-from harness import case, eq, has, until
+from harness import await_log, case, eq, has
 from issuer import DISCOVERY
 from login_issuer import SECRET, LoginIssuer
 from test_settings import started, web
@@ -53,7 +53,7 @@ def check_relay(node, issuer):
     issuer.fault = at_token_endpoint(echo)
     eq(json.loads(redeem()[2]), {"error": "invalid_client", "error_description": ""})
     issuer.fault = None
-    until(lambda: "names no token endpoint" in node.log_text(), "the last cause in the log", 30)
+    await_log(node, "names no token endpoint")
     eq(node.log_text().count("A login to the web page got no token"), 3)
 
 

@@ -85,7 +85,7 @@ def test_CON_36_no_header_is_closed_with_a_line_in_the_log(env):
         wire = env.wire(port=node.port)
         wire.send(bad)
         eq(wire.read_until_eof(2), b"")
-        until(lambda: "PROXY header" in node.log_text()[seen:], "a line in the log")
+        await_log(node, "PROXY header", seen)
     silent = env.wire(port=node.port)
     silent.send(b"PROX")
     begin = time.monotonic()

@@ -8,7 +8,7 @@ import urllib.request
 
 import stream_wire as wire
 import transports
-from harness import case, eq, has, until, untyped
+from harness import await_log, case, eq, has, until, untyped
 from mqtt_site import Site as VirtualHost
 from stream_wire import LAST, NEXT, RESPONSE, frame, message, pairs, sized, text, texts
 
@@ -294,7 +294,7 @@ def test_no_message_overtakes_one_that_is_too_large(site):
     eq(client.declare(1, "s", "r"), 1)
     client.send_entries(1, {1: sized(message("a")), 2: sized(bytes(900_001)), 3: sized(message("c"))})
     eq(client.last_keys(), [wire.CONFIRM])
-    until(lambda: "message 2 of publisher 'r' has 900001 bytes" in site.node.log_text(), "the reason", 30)
+    await_log(site.node, "message 2 of publisher 'r' has 900001 bytes")
     client = site.client()
     eq([client.declare(1, "s", "r"), client.query(wire.QUERY_SEQUENCE, "r", "s")], [1, (1, 1)])
     client.publish(1, "bcd", 2)
@@ -325,7 +325,7 @@ def test_the_removal_of_references_is_logged_once(site):
         client.store_offset(f"r{number}", "s", number)
     eq([client.query(wire.QUERY_OFFSET, name, "s")[0] for name in ("r199", "r200")], [19, 1])
     line = f"'{site.vhost}' has reached the limit of 10000 references, and has removed the 100 stored offsets"
-    until(lambda: line in site.node.log_text(), "the warning", 30)
+    await_log(site.node, line)
     eq(site.node.log_text().count(line), 1)
 
 

@@ -7,7 +7,7 @@ import ssl
 import subprocess
 import time
 
-from harness import case, closes_connection, eq, has, until
+from harness import await_log, case, closes_connection, eq, has, until
 from node import free_port
 
 
@@ -147,4 +147,4 @@ def test_depth_is_the_number_of_intermediate_certificates(env):
     connect("upper")
     with contextlib.suppress(Exception):  # the client sees an alert or a closed socket
         connect("lower", "upper")
-    until(lambda: "certificate chain too long" in node.log_text(), "the refusal in the log", 20)
+    await_log(node, "certificate chain too long")

@@ -8,7 +8,7 @@ import urllib.request
 
 import node as node_mod
 from amqp_wire import HEADER
-from harness import case, eq, has, until
+from harness import await_log, case, eq, has, until
 from stomp_wire import encode
 from test_http import certificate
 from websocket_wire import BINARY, CLOSE, PING, PONG, TEXT, WebSocket, frame
@@ -193,7 +193,7 @@ def test_ports_follow_plugins_settings_and_maintenance(env):
         {tls.replace("management", "web_stomp")}""")
     node.start()
     env.undo(node.stop)
-    until(lambda: "the MQTT ports stay closed" in node.log_text(), "the taken port in the log")
+    await_log(node, "the MQTT ports stay closed")
     before = set(ports(node))
     eq(amqp_login(dial(env, "https", node, tls=True)), (10, 30))
 
