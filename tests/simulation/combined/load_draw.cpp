@@ -50,6 +50,7 @@ void draw_huge_messages(Prng prng, Plan& plan) {
   if (!prng.chance(1, 10)) return;
   if (plan.bounds_seed == 0) plan.bounds_seed = prng.next();
   plan.has_little_memory = prng.chance(2, 3);
+  plan.has_shipped_store = prng.chance(1, 3);
   const auto has_small_frames = [](const Queue& queue) {
     return queue.type == Queue::Type::stream || queue.type == Queue::Type::mqtt_session;
   };

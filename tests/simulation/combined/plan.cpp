@@ -274,6 +274,7 @@ std::string describe(const Plan& plan) {
   if (plan.idle_queues != 0) text += ", idle queues";
   if (plan.has_slow_stops) text += ", slow stops";
   if (plan.has_little_memory) text += ", little memory";
+  if (plan.has_shipped_store) text += ", the shipped store";
   if (plan.compares_copies) text += ", compared copies";
   if (plan.has_observer) text += ", an observer";
   if (plan.changes_policies) text += ", changing policies";

@@ -191,7 +191,8 @@ struct Plan {
   Micros sync_time{0};           ///< Each sync of each disc takes about this much longer.
   int idle_queues{0};            ///< No client uses them, but they prolong the work on all queues.
   bool has_little_memory{false};
-  bool has_slow_stops{false};  ///< The disc of a stopping node needs 0.3 s for a sync.
+  bool has_shipped_store{false};  ///< Huge bodies then go through growing tables.
+  bool has_slow_stops{false};     ///< The disc of a stopping node needs 0.3 s for a sync.
   metadata::CompatLevel level{metadata::CompatLevel::v3_10};
 
   const QueuePlan& plan_of(QueueId queue) const;

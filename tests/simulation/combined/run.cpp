@@ -46,7 +46,8 @@ class Run {
       : world_(world),
         plan_(plan),
         accounts_(history),
-        site_(world, plan.layout.nodes + plan.layout.spares),
+        site_(world, plan.layout.nodes + plan.layout.spares, "h",
+              plan.has_shipped_store ? StoreKind::disc : StoreKind::rows),
         scene_{world, site_, sockets_, history, plan} {
     // The second time meets the last steps of an operation that needs several syncs.
     scene_.hurry_clients = [this] {

@@ -22,6 +22,8 @@ std::string content(const std::string& path) {
 }
 
 bool is_log(const std::string& name) { return name.ends_with(".log"); }
+/// A growing table is synced before the write to the log begins.
+bool is_growing(const std::string& name) { return name.find("/bodies-") != std::string::npos; }
 rocksdb::IOStatus gone() { return rocksdb::IOStatus::IOError("the machine is off"); }
 
 }  // namespace
@@ -86,7 +88,7 @@ class LossyFiles::File final : public rocksdb::FSWritableFileOwnerWrapper {
     if (auto alive = files_.step(); !alive.ok()) return alive;
     std::lock_guard lock(files_.mutex_);
     const bool lies = log_ && (WARREN_MUTANT(23) || WARREN_MUTANT(24));
-    if (files_.syncing_ && !lies) state_->synced = state_->written;
+    if ((files_.syncing_ || is_growing(name_)) && !lies) state_->synced = state_->written;
     return rocksdb::IOStatus::OK();
   }
   rocksdb::IOStatus Fsync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
@@ -111,8 +113,7 @@ class LossyFiles::Directory final : public rocksdb::FSDirectoryWrapper {
   rocksdb::IOStatus Fsync(const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
     if (auto alive = files_.step(); !alive.ok()) return alive;
     std::lock_guard lock(files_.mutex_);
-    if (!files_.syncing_) return rocksdb::IOStatus::OK();
-    for (auto& [name, state] : files_.files_) state->named = true;
+    for (auto& [name, state] : files_.files_) state->named |= files_.syncing_ || is_growing(name);
     return rocksdb::IOStatus::OK();
   }
   rocksdb::IOStatus FsyncWithDirOptions(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug,

@@ -26,7 +26,7 @@ class LossyFiles final : public rocksdb::FileSystemWrapper {
   /// From now on nothing reaches the disc, and everybody is told so.
   void die() { left_.store(0); }
   bool dead() const { return left_.load() <= 0; }
-  /// Syncs answer, but what is written stays unsynced: the machine is about to die.
+  /// Syncs answer, but what is written stays unsynced, except in growing tables: the machine is about to die.
   void stop_syncing() { syncing_ = false; }
   /// Cuts the files as the crash left them; `random` decides how. Requires: all of them are closed.
   void lose(std::uint64_t random, bool power);

@@ -83,6 +83,7 @@ class StoreMedium final : public Medium {
   /// Every file is let go of; what is written while closing is lost.
   void switch_off();
   Result<void> reopen();
+  void choose_layout();
   bool dead(std::string_view log_key) const;
   std::string difference(const Rows& wanted) const;
   void verify();
@@ -103,7 +104,7 @@ class StoreMedium final : public Medium {
   std::vector<LossyFiles::Position> begins_;  ///< of the batches since the folder was wiped
   bool rotten_{false};
   bool has_rotten_table_{false};
-  bool was_opened_{false};
+  std::uint64_t writes_{0};
 };
 
 Result<void> StoreMedium::open() {
@@ -127,15 +128,21 @@ Result<void> StoreMedium::reopen() {
   options.log_write_buffer_bytes = 8u << 20;
   options.wal_bytes_max = 64u << 20;
   options.reclaim_interval = {};
+  options.growing_write_bytes = storage::kLongTailBytes;
   auto opened = storage::open_disc_store_on(env_.get(), options, silent());
   if (!opened) {
     switch_off();
     return opened.error();
   }
   store_ = std::move(*opened);
-  // The first opening writes the earlier layout, so that later ones find both.
-  shipped().set_layout(std::exchange(was_opened_, true) ? storage::BodyLayout::growing_tables : storage::BodyLayout::log_tables);
+  choose_layout();
   return {};
+}
+
+/// The first writes have the earliest layout, so that later reads find all of them.
+void StoreMedium::choose_layout() {
+  constexpr std::uint64_t kEarlyWrites = 100;
+  shipped().set_layout(writes_ < kEarlyWrites ? storage::BodyLayout::log_tables : storage::BodyLayout::growing_tables);
 }
 
 void StoreMedium::switch_off() {
@@ -168,7 +175,11 @@ void StoreMedium::retire(storage::GroupUid uid) {
 
 Result<void> StoreMedium::apply(const storage::WriteBatch& group, storage::Durability durability) {
   begins_.push_back(files_->log_end());
+  ++writes_;
+  choose_layout();
   auto written = store_->write(group, durability);
+  // The store has no thread that would reuse or hand over the tables that such writes fill.
+  if (written && group.bytes() >= 1 << 20) shipped().reclaim();
   if (!written) {
     if (files_->dead() || refuses()) return written;  // died while tidying: its end is on the way
     throw Violation{"store-works", written.error().text};
