@@ -124,7 +124,8 @@ def test_large_bodies_are_compressed_only_if_they_shrink(bed):
         channel.basic_publish("", "q", body, PERSISTENT)
     bed["n1"].stop()
     bed.start("n1")
-    until(lambda: table_mib(bed["n1"]) == 2, "only the text is compressed", 90, last=lambda: table_mib(bed["n1"]))
+    until(lambda: table_mib(bed["n1"]) == 2, "only the text is compressed", 90,
+          last=lambda: table_mib(bed["n1"]))
     channel = bed.channel("n1")
     for body in bodies:
         check(channel.basic_get("q", auto_ack=True)[2] == body, "a body has changed")
@@ -153,7 +154,7 @@ def test_bodies_in_growing_tables_outlast_the_death_of_all_nodes(bed):
 
     def consume(channel, numbers):
         for number in numbers:
-            method, _, got = until(lambda: (answer := channel.basic_get("q"))[0] and answer, "a message arrives")
+            method, _, got = until(lambda: (answer := channel.basic_get("q"))[0] and answer, "a message")
             check(got == body(number), "message", number, "has changed")
             channel.basic_ack(method.delivery_tag)
 
