@@ -7,7 +7,7 @@ import sources
 
 # The short run builds and runs only these programs. They hold the unit tests below SHORT_RUN_FOLDERS.
 SHORT_RUN_PROGRAMS = (
-    "storage_tests", "storage_recovery_test",
+    "storage_tests", "storage_recovery_test", "growing_tables_test",
     "raft_test", "replica_test",
     "broker_queue_test", "broker_group_test", "pipe_test", "queue_contents_test", "queue_logs_test",
     "references_test", "stream_test",
