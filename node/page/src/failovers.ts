@@ -32,15 +32,20 @@ const WORDS: Record<string, string> = {
   moved: "handed over",
 };
 
+/** One survivor may see a node fall silent a moment before another sees its connection break. */
+const kind = (cause: string) => (cause === "silent" ? "died" : cause);
+
 /** Newest first. */
 export function events(failovers: Failover[]): Event[] {
   const found: Event[] = [];
   for (const one of failovers) {
     const same = found.find(
-      (event) => event.from === one.from && event.cause === one.cause && event.at - one.time < TOGETHER_MS,
+      (event) =>
+        event.from === one.from && kind(event.cause) === kind(one.cause) && event.at - one.time < TOGETHER_MS,
     );
     if (same) {
       same.queues.push(one);
+      if (one.cause === "died") same.cause = one.cause;
       same.at = Math.min(same.at, one.time);
       same.longestMs = Math.max(same.longestMs, one.unavailable_ms ?? 0);
     } else

@@ -64,6 +64,8 @@ test("queues that lose their leader together are one event", () => {
   );
   const order = events([row("x", 9000), row("z", 5000, "c"), row("y", 1000)]).map((event) => event.from);
   assert.deepEqual(order, ["c", "a"], "by the time at which they began");
+  const seen = events([{ ...row("x", 9000), cause: "silent" }, row("y", 8990)]);
+  assert.deepEqual(seen.map(told), ["a died: 2 queues got a new leader, at most 90 ms without service"]);
 });
 
 test("the map groups the nodes by zone and says which zones can be lost", () => {
