@@ -13,6 +13,10 @@ Millis NodeEnv::dead_for_ms(std::uint64_t member) const {
   return peers.suspected(node) ? std::max<Millis>(1, peers.silence_ms(node, steady_ms())) : 0;
 }
 
+bool NodeEnv::is_unlinked(std::uint64_t member) const {
+  return core_.group().standings().of(member).has(membership::Reason::unlinked);
+}
+
 bool NodeEnv::disc_stalls(std::uint64_t member) const {
   const auto& stalls = core_.links().identity.disc_stalls;
   return stalls && stalls(member);

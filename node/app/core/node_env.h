@@ -19,6 +19,7 @@ class NodeEnv final : public broker::BrokerEnv {
 
   // ---- broker::ClusterView
   Millis dead_for_ms(std::uint64_t member) const override;
+  bool is_unlinked(std::uint64_t member) const override;
   bool disc_stalls(std::uint64_t member) const override;
   bool is_stopping(std::uint64_t member) const override;
   bool rests(std::uint64_t member) const override;

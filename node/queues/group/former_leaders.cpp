@@ -9,7 +9,7 @@ namespace warren::broker {
 void FormerLeaders::watch(std::span<const std::uint64_t> connected) {
   for (const std::uint64_t id : connected) {
     if (cluster_.suspects(id)) {
-      begin_absence(id, FailoverCause::silent);
+      begin_suspicion(id);
       continue;
     }
     Member& member = members_[id];
@@ -19,13 +19,18 @@ void FormerLeaders::watch(std::span<const std::uint64_t> connected) {
 }
 
 void FormerLeaders::on_session_lost(std::uint64_t member) {
-  // The failure detector may notice a broken connection a moment before the pipes do.
+  // A killed process may be silent for a moment before its connections break.
   constexpr Millis kSameBreakMs = 500;
   begin_absence(member, FailoverCause::died);
   Absence& absence = members_[member].absences.back();
   if (absence.cause == FailoverCause::silent &&
       clock_.steady_ms() - absence.noticed_ms < kSameBreakMs)
     absence.cause = FailoverCause::died;
+}
+
+/// An election can end before the pipes report the broken connection that has caused it.
+void FormerLeaders::begin_suspicion(std::uint64_t member) {
+  begin_absence(member, cluster_.is_unlinked(member) ? FailoverCause::died : FailoverCause::silent);
 }
 
 void FormerLeaders::begin_absence(std::uint64_t member, FailoverCause cause) {
@@ -41,7 +46,7 @@ void FormerLeaders::begin_absence(std::uint64_t member, FailoverCause cause) {
 const FormerLeaders::Absence* FormerLeaders::absence_at(std::uint64_t member, Millis lost_ms) {
   // A node that follows a silent leader learns of its fall only from the next election.
   constexpr Millis kElectionMs = 5'000;
-  if (cluster_.suspects(member)) begin_absence(member, FailoverCause::silent);
+  if (cluster_.suspects(member)) begin_suspicion(member);
   const Absence* found = nullptr;
   for (const Absence& absence : members_[member].absences) {
     if (absence.ended_ms.value_or(lost_ms) >= lost_ms) return &absence;

@@ -59,6 +59,7 @@ class FormerLeaders {
     Millis heard_ms;
   };
 
+  void begin_suspicion(std::uint64_t member);
   void begin_absence(std::uint64_t member, FailoverCause cause);
   const Absence* absence_at(std::uint64_t member, Millis lost_ms);
 

@@ -22,6 +22,8 @@ class ClusterView {
   virtual Millis dead_for_ms(std::uint64_t member) const = 0;
   /// Whether the member has been silent for too long, even if its streams are still open.
   bool suspects(std::uint64_t member) const { return dead_for_ms(member) != 0; }
+  /// Whether this node has no connection to the member.
+  virtual bool is_unlinked(std::uint64_t /*member*/) const { return false; }
   /// Whether the member's last report said that its disc stalls.
   virtual bool disc_stalls(std::uint64_t member) const = 0;
   /// Whether the member's last report said that it stops in order.

@@ -20,8 +20,9 @@ class FormerLeadersTest : public testing::Test {
       return member == kFormer ? silent_ms : 0;
     }
     bool is_stopping(std::uint64_t) const override { return stops; }
+    bool is_unlinked(std::uint64_t) const override { return is_broken; }
     Millis silent_ms{0};
-    bool stops{false};
+    bool stops{false}, is_broken{false};
   };
 
   FormerLeadersTest() {
@@ -52,6 +53,12 @@ TEST_F(FormerLeadersTest, ALeaderThatIsBackBeforeTheElectionHasStillDied) {
   view_.silent_ms = 0;
   pass(100);
   EXPECT_EQ(elected_after(30'500).cause, FailoverCause::died);
+}
+
+TEST_F(FormerLeadersTest, ALeaderWhoseConnectionBrokeHasDiedBeforeThePipesSaySo) {
+  view_.silent_ms = 20;
+  view_.is_broken = true;
+  EXPECT_EQ(elected_after(10).cause, FailoverCause::died);
 }
 
 TEST_F(FormerLeadersTest, ThePauseOfASilentLeaderBeginsWithItsSilence) {
