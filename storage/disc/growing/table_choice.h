@@ -14,7 +14,7 @@ namespace warren::storage {
 class TableChoice {
  public:
   using Clock = std::chrono::steady_clock;
-  static constexpr std::size_t kBytesMin = 512U << 10, kBytesMax = 4U << 20;
+  static constexpr std::size_t kBytesMin = 192U << 10, kBytesMax = 4U << 20;
 
   /// With `fixed_bytes`, a write is judged by this size alone.
   explicit TableChoice(std::optional<std::size_t> fixed_bytes) : fixed_bytes_(fixed_bytes) {}
