@@ -1,6 +1,8 @@
 """A cluster of the real previous release is upgraded node by node, under load in all protocols."""
 
-from harness import case, eq, shows
+import random
+
+from harness import case, check, eq, shows
 from protocol_load import PLUGINS, start_writers
 from test_faults import ALL
 from test_first_release import previous_programs, restart
@@ -8,7 +10,7 @@ from test_hiccups import JOBS, Subscriber, await_empty_queues, publish
 from test_standby import caught_up, follow, standby
 from test_stored_upgrades import (CLUSTER, HOSTS, QUEUES, await_three_copies, disabled_flags,
                                   has_messages, has_retired_flags, keeps_hash_mappings, unpack_cluster)
-from traffic import Publisher, drained, nothing_lost
+from traffic import PERSISTENT, Publisher, drained, nothing_lost
 
 
 @case(stage="upgrade", oracle=False, joined=False, start=False, weight=40, env=PLUGINS,
@@ -50,6 +52,24 @@ def test_a_rolling_upgrade_from_the_previous_release_loses_nothing(bed, kill):
         writer.finish()
     for writer in writers:
         writer.verify("n3")
+
+
+@case(1, stage="upgrade", oracle=False, start=False, weight=10)
+def test_large_bodies_pass_between_the_releases_through_kills(bed):
+    """Without its flag, the new release writes them into table files that the previous one reads."""
+    previous, current = previous_programs(), bed.bin
+    bodies = []
+    for programs in (previous, current, previous, current, previous):
+        bed["n1"].bin = programs
+        bed.start("n1")
+        channel = bed.channel("n1", confirm=True)
+        channel.queue_declare("q", durable=True)
+        for size in (9 << 20, 1 << 20, 1 << 20, 5 << 20):
+            bodies.append(random.Random(len(bodies)).randbytes(size))
+            channel.basic_publish("", "q", bodies[-1], PERSISTENT)
+        for number, body in enumerate(bodies):
+            check(channel.basic_get("q")[2] == body, "message", number, "is missing or changed")
+        bed["n1"].kill()
 
 
 def begin_without_flags(bed):
