@@ -3,6 +3,7 @@
 import shutil
 import subprocess
 import threading
+import time
 
 from auth_server import WebService
 from harness import case, closes_channel, closes_connection, eq, until
@@ -111,20 +112,22 @@ def test_waiting_logins_do_not_delay_the_checks_of_a_connected_client(env):
 
 @case(node="own", oracle=False, reason="the number of connections is our own")
 def test_a_storm_of_logins_reuses_its_connections(env):
-    service = _start(env, "storm", "auth_http.request_timeout = 600000\n")
-    together, rounds = threading.Barrier(64), 5
+    service = _start(env, "storm", "auth_http.request_timeout = 600000\nhandshake_timeout = 600000\n")
+    together, rounds, late_rounds = threading.Barrier(64), 5, 0
     env.undo(together.abort)
     service.answer = lambda _: (together.wait(), "allow")[1]
-    clients = [env.wire() for _ in range(rounds * together.parties)]
-    for client in clients:
-        client.start()
-    for first in range(0, len(clients), together.parties):
-        for client in clients[first:first + together.parties]:
-            client.start_ok(f"user{clients.index(client)}", "pw")
-        for client in clients[first:first + together.parties]:
+    for _ in range(rounds):
+        clients = [env.wire() for _ in range(together.parties)]
+        for client in clients:
+            client.start()
+        began = time.monotonic()
+        for number, client in enumerate(clients):
+            client.start_ok(f"user{number}", "pw")
+        for client in clients:
             client.expect(0, "connection.tune")
-    # On a slow machine, the node may replace all its connections once.
-    assert len(service.connections) <= 2 * together.parties, len(service.connections)
+        late_rounds += time.monotonic() - began >= 1.99
+    # The node replaces all its connections after a request that has taken 2 s.
+    assert len(service.connections) <= (1 + late_rounds) * together.parties, len(service.connections)
 
 
 @case(node="own", oracle=False, reason="3.10.8 does not know the system's authorities",
