@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "storage/disc/growing/table_format.h"
 #include "storage/disc/lost_ranges.h"
 #include "storage/disc/table_census.h"
 #include "storage/disc/watch.h"
@@ -81,8 +82,7 @@ std::string packed_empty_block(std::uint64_t size) {
 std::string empty_block_bytes(std::uint64_t size) {
   std::string bytes =
       size <= kHashedBlockBytesMax ? hashed_empty_block(size) : packed_empty_block(size);
-  const std::uint32_t crc = crc32c(0, bytes);
-  put_little_endian(bytes, ((crc >> 15) | (crc << 17)) + 0xa282ead8U, 4);
+  put_little_endian(bytes, masked_crc(crc32c(0, bytes)), 4);
   return bytes;
 }
 

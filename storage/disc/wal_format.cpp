@@ -14,6 +14,7 @@
 
 #include "base/crc32c.h"
 #include "storage/disc/batch_stamp.h"
+#include "storage/disc/growing/table_format.h"
 
 namespace warren::storage {
 namespace {
@@ -23,8 +24,6 @@ std::uint32_t load_le32(const char* at) {
   std::memcpy(&v, at, sizeof v);
   return v;
 }
-
-std::uint32_t masked(std::uint32_t crc) { return ((crc >> 15) | (crc << 17)) + 0xa282ead8u; }
 
 Error mapping_error(const char* what, const std::string& path) {
   return make_error(Errc::io, fmt::format("cannot {} {}: {}", what, path, std::strerror(errno)));
@@ -60,7 +59,7 @@ std::optional<Fragment> fragment_at(std::string_view file, std::size_t at) {
   const auto type = static_cast<unsigned char>(file[at + 6]);
   if (type < kFull || type > kLast || at + kHeader + length > block_end) return {};
   const auto checked = file.substr(at + 6, 1 + length);
-  if (masked(crc32c(0, checked)) != load_le32(file.data() + at)) return {};
+  if (masked_crc(crc32c(0, checked)) != load_le32(file.data() + at)) return {};
   return Fragment{type, checked.substr(1), at + kHeader + length};
 }
 

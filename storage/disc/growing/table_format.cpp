@@ -37,8 +37,7 @@ std::string block_handle(std::uint64_t offset, std::uint64_t size_with_trailer) 
 /// `crc` covers the block, which is not compressed.
 std::string block_trailer(std::uint32_t crc) {
   const std::string type(1, '\0');
-  crc = crc32c(crc, type);
-  return type + little_endian<std::uint32_t>(((crc >> 15) | (crc << 17)) + 0xa282ead8U);
+  return type + little_endian(masked_crc(crc32c(crc, type)));
 }
 
 /// A row shares the beginning of its key with the one before it, except at a restart point.

@@ -14,6 +14,11 @@
 
 namespace warren::storage {
 
+/// The form in which RocksDB stores a CRC-32C, in its log and in its tables.
+constexpr std::uint32_t masked_crc(std::uint32_t crc) {
+  return ((crc >> 15) | (crc << 17)) + 0xa282ead8U;
+}
+
 /// The bytes of a block that precede its row.
 std::string block_head(std::uint64_t number, std::size_t row_bytes);
 /// The bytes of a block that follow its row. `crc` is the CRC-32C of the head and the row.
