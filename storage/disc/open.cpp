@@ -5,6 +5,7 @@
 #include "storage/disc/runs/table_buffers.h"
 #include "storage/disc/space_aware_file_system.h"
 #include "storage/disc/table_check.h"
+#include "storage/disc/table_ingestion.h"
 #include "storage/disc/wal_scan.h"
 
 #include <rocksdb/cache.h>
@@ -104,6 +105,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   database.listeners.push_back(open->stall_watch);
   database.info_log = std::make_shared<RocksLog>(log);
   auto files = with_deferred_restores(machine->GetFileSystem(), open->copies);
+  files = with_tables_kept_after_failure(files, open->health);
   if (open->room) files = std::make_shared<SpaceAwareFileSystem>(std::move(files), open->room);
   open->log_files = std::make_shared<LogFiles>(std::move(files), options.path, options.spare_log_bytes_max, open->room);
   open->log_files->set_last_number(scan->last_number);

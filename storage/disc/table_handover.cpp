@@ -82,6 +82,8 @@ rocksdb::Status TableHandover::settle(std::size_t waiting) {
 rocksdb::Status TableHandover::try_to_settle(std::size_t waiting) {
   const auto tables = open_.growing->finished();
   if (tables.empty()) return rocksdb::Status::OK();
+  // A failed ingestion may have given the oldest table to RocksDB. Only the next opening can tell.
+  if (open_.health.has_failed()) return rocksdb::Status::IOError("the store has failed");
   // The floors must be newer than the tables.
   const bool has_floors = open_.floors->is_loaded();
   const FloorSnapshot floors = open_.floors->snapshot();

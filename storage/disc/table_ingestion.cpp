@@ -63,7 +63,28 @@ rocksdb::Status complete_and_ingest(OpenDatabase& open, const GrowingTables::Tab
   return status;
 }
 
+class TableKeepingFiles final : public rocksdb::FileSystemWrapper {
+ public:
+  TableKeepingFiles(const std::shared_ptr<rocksdb::FileSystem>& base, const Health& health)
+      : FileSystemWrapper(base), health_(health) {}
+
+  const char* Name() const override { return "warren.table_keeping_files"; }
+  rocksdb::IOStatus DeleteFile(const std::string& name, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    if (health_.has_failed() && name.ends_with(".sst")) return rocksdb::IOStatus::OK();
+    return target()->DeleteFile(name, options, debug);
+  }
+
+ private:
+  const Health& health_;
+};
+
 }  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> with_tables_kept_after_failure(
+    const std::shared_ptr<rocksdb::FileSystem>& files, const Health& health) {
+  return std::make_shared<TableKeepingFiles>(files, health);
+}
 
 /// RocksDB reads the first and the last block, and 7.8 aborts the process if the last one is
 /// damaged. A scrub or a reader finds damage to the other blocks.

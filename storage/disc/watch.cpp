@@ -30,6 +30,7 @@ Error Health::why() const {
 
 void Health::report(const std::string& doing, const rocksdb::Status& status) {
   const Error why = make_error(is_damage(status) ? Errc::corruption : Errc::io, doing + ": " + status.ToString());
+  has_failed_.store(true, std::memory_order_release);
   {
     std::lock_guard lock(mutex_);
     if (broken_.load(std::memory_order_relaxed)) return;

@@ -27,6 +27,8 @@ class Health {
       : directory_(std::move(directory)), on_broken_(std::move(on_broken)), log_(log) {}
 
   bool broken() const { return broken_.load(std::memory_order_acquire); }
+  /// Unlike broken(), this includes a failure while the store closes.
+  bool has_failed() const { return has_failed_.load(std::memory_order_acquire); }
   /// Why it is broken; corruption when files are damaged, else io. Requires: broken().
   Error why() const;
   /// From now on failures are met by nobody who needs the store: they are not reported.
@@ -42,6 +44,7 @@ class Health {
   Error why_{Errc::io, {}};
   std::atomic<bool> broken_{false};
   std::atomic<bool> closing_{false};
+  std::atomic<bool> has_failed_{false};
 };
 
 class Watch final : public rocksdb::EventListener {

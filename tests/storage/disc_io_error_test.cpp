@@ -10,10 +10,11 @@ namespace {
 constexpr auto kMeta = Keyspace::meta;
 constexpr auto kLog = Keyspace::log;
 
-enum class Fail { nothing, log_append, log_sync, table_write, table_read, growing_write, growing_sync };
+enum class Fail { nothing, log_append, log_sync, table_write, table_read, growing_write, growing_sync, manifest_sync };
 
 struct Plan {
   std::atomic<Fail> fail{Fail::nothing};
+  std::atomic<bool> has_linked_table{false};
 };
 
 bool ends_with(const std::string& name, const char* tail) { return name.ends_with(tail); }
@@ -43,6 +44,20 @@ class FailingFile final : public rocksdb::FSWritableFileOwnerWrapper {
  private:
   Plan& plan_;
   bool is_log_;
+};
+
+/// The sync of the record that names an ingested table fails, and leaves the record in the file.
+class FailingManifest final : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  FailingManifest(std::unique_ptr<rocksdb::FSWritableFile> file, Plan& plan)
+      : FSWritableFileOwnerWrapper(std::move(file)), plan_(plan) {}
+  rocksdb::IOStatus Sync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
+    if (plan_.fail == Fail::manifest_sync && plan_.has_linked_table) return eio();
+    return FSWritableFileOwnerWrapper::Sync(options, debug);
+  }
+
+ private:
+  Plan& plan_;
 };
 
 class FailingReader final : public rocksdb::FSRandomAccessFileOwnerWrapper {
@@ -87,9 +102,16 @@ class FailingFileSystem final : public rocksdb::FileSystemWrapper {
     if (status.ok()) *result = std::make_unique<FailingReader>(std::move(*result), plan_);
     return status;
   }
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to, const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* debug) override {
+    if (ends_with(to, ".sst")) plan_.has_linked_table = true;
+    return target()->LinkFile(from, to, options, debug);
+  }
 
  private:
   void wrap(const std::string& name, std::unique_ptr<rocksdb::FSWritableFile>* file) {
+    if (name.find("/MANIFEST-") != std::string::npos)
+      *file = std::make_unique<FailingManifest>(std::move(*file), plan_);
     const bool log = ends_with(name, ".log");
     if (!log && !ends_with(name, ".sst") && !ends_with(name, ".open")) return;
     *file = std::make_unique<FailingFile>(std::move(*file), plan_, log);
@@ -176,6 +198,28 @@ TEST_F(DiscIoErrorTest, AFailedReadOfAGrowingTableBreaksTheStore) {
   plan_.fail = Fail::table_read;
   EXPECT_EQ(store_->get(kLog, log_key(1, 1)).error().code, Errc::io);
   expect_broken();
+}
+
+TEST_F(DiscIoErrorTest, TheStoreOpensAfterTheManifestSyncOfAnIngestionHasFailed) {
+  allow_growing_tables(*store_);
+  ASSERT_TRUE(store_->write(one_entry(1, 1, incompressible(50'000)), Durability::synced));
+  plan_.fail = Fail::manifest_sync;
+  EXPECT_FALSE(disc(*store_).flush_all());
+  expect_broken();
+  store_.reset();
+  store_ = must_open(dir_.store());
+  EXPECT_TRUE(read(*store_, kLog, log_key(1, 1)) == incompressible(50'000));
+}
+
+TEST_F(DiscIoErrorTest, TheStoreOpensAfterTheManifestSyncHasFailedWhileItClosed) {
+  allow_growing_tables(*store_);
+  ASSERT_TRUE(store_->write(one_entry(1, 1, incompressible(50'000)), Durability::synced));
+  plan_.fail = Fail::manifest_sync;
+  store_.reset();
+  EXPECT_EQ(files(dir_.store(), ".open").size(), 1U) << "the handover must have failed";
+  plan_.fail = Fail::nothing;
+  store_ = must_open(dir_.store());
+  EXPECT_TRUE(read(*store_, kLog, log_key(1, 1)) == incompressible(50'000));
 }
 
 TEST_F(DiscIoErrorTest, ADamagedTableIsNeverReadAsNothing) {
