@@ -37,6 +37,7 @@ Result<std::unique_ptr<ClosedStore>> ClosedStore::open(const std::string& path, 
 Result<void> ClosedStore::open_store(const std::string& path, bool rescue) {
   storage::DiscOptions options;
   options.path = path;
+  options.reclaim_interval = {};  // A write in the background could fail, and end all reads.
   // The store notes such damage, so its next opening fails and leads to the rescue.
   options.on_broken = [rescue](const Error& why) {
     if (rescue && why.code == Errc::corruption)
