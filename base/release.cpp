@@ -17,7 +17,7 @@ constexpr auto kKnownFlags = [] {
   return flags;
 }();
 
-constexpr Release kRelease{"0.8.0", 1, 3, kKnownFlags};
+constexpr Release kRelease{"0.9.0", 1, 3, kKnownFlags};
 
 }  // namespace
 

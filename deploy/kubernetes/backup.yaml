@@ -41,7 +41,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: backup
-              image: localhost/warren:0.8.0
+              image: localhost/warren:0.9.0
               imagePullPolicy: IfNotPresent
               command: ["/usr/lib/warren/scheduled-backup"]
               env:

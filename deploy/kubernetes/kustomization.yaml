@@ -1,7 +1,7 @@
 # Three brokers as one cluster; no rights on the Kubernetes API are needed.
 #
-#   docker build -t localhost/warren:0.8.0 -f deploy/container/Containerfile .
-#   kind load docker-image localhost/warren:0.8.0      (or: minikube image load; or push it, and change `images` below)
+#   docker build -t localhost/warren:0.9.0 -f deploy/container/Containerfile .
+#   kind load docker-image localhost/warren:0.9.0      (or: minikube image load; or push it, and change `images` below)
 #   kubectl create secret generic warren --from-literal=cookie="$(openssl rand -hex 32)" \
 #     --from-literal=username=admin --from-literal=password="$(openssl rand -hex 16)"
 #   kubectl apply -k deploy/kubernetes
@@ -25,4 +25,4 @@ configMapGenerator:
 images:
   - name: localhost/warren
     newName: localhost/warren  # or the registry that you pushed the image to
-    newTag: 0.8.0
+    newTag: 0.9.0

@@ -5,7 +5,7 @@ metadata:
   name: broker
 spec:
   replicas: 3
-  image: localhost/warren:0.8.0  # as kustomization.yaml builds it, or in your registry
+  image: localhost/warren:0.9.0  # as kustomization.yaml builds it, or in your registry
   rabbitmq:
     # Optional. A pod on a new volume then waits for its peers, and replaces its old identity.
     additionalConfig: |

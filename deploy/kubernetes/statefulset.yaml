@@ -43,7 +43,7 @@ spec:
               app.kubernetes.io/name: warren
       containers:
         - name: broker
-          image: localhost/warren:0.8.0
+          image: localhost/warren:0.9.0
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME

@@ -1,7 +1,7 @@
 """Feature flags and releases side by side.
 
-0.9.0 and 0.10.0 are the same program that says it is a later release (tests/cluster/next): it knows two more
-feature flags, `written_anew` (stable) and `on_trial` (experimental); 0.10.0 no longer speaks with this one. 0.0.9 speaks
+0.10.0 and 0.11.0 are the same program that says it is a later release (tests/cluster/next): it knows two more
+feature flags, `written_anew` (stable) and `on_trial` (experimental); 0.11.0 no longer speaks with this one. 0.0.9 speaks
 clear text, and is too old to share a cluster with this release.
 """
 
@@ -12,7 +12,7 @@ from harness import BUILD, Skip, case, check, eq, shows, until
 from test_faults import ALL, Load
 from test_stored_upgrades import flags_of_0_8_0, has_retired_flags
 
-FIRST, OLD, NEXT, LATER = "0.0.9", "0.8.0", "0.9.0", "0.10.0"
+FIRST, OLD, NEXT, LATER = "0.0.9", "0.9.0", "0.10.0", "0.11.0"
 
 
 def put(bed, release, *names):

@@ -28,5 +28,5 @@ function(warren_release_program name protocol_min protocol_max)
 endfunction()
 
 warren_release_program(0.0.9 1 1)  # speaks clear text, and is too old for a cluster
-warren_release_program(0.9.0 1 4)  # speaks with this release
-warren_release_program(0.10.0 4 5)  # speaks with 0.9.0, no longer with this release
+warren_release_program(0.10.0 1 4)  # speaks with this release
+warren_release_program(0.11.0 4 5)  # speaks with 0.10.0, no longer with this release
