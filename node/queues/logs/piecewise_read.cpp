@@ -12,7 +12,7 @@ namespace warren::queue_logs {
 namespace {
 
 constexpr std::size_t kPieceHeadBytes = 2;  // version and kind
-constexpr std::uint64_t kPiecesMax = (std::uint64_t{1} << 30) / broker::kPieceBytes;
+constexpr std::uint64_t kRecordBytesMax = std::uint64_t{1} << 30;
 
 bool is_last_piece(const raft::Slice& piece) {
   return piece.bytes[1] == static_cast<char>(broker::codec::Kind::last_piece);
@@ -28,7 +28,7 @@ PiecewiseRead::PiecewiseRead(raft::Index index, raft::Slice last)
     : index_(index), last_(std::move(last)) {
   ByteReader in(last_.bytes.substr(kPieceHeadBytes));
   const std::uint64_t pieces = take_varint(in);
-  if (!is_last_piece(last_) || !in.ok() || pieces >= index || pieces > kPiecesMax) return;
+  if (!is_last_piece(last_) || !in.ok() || pieces >= index) return;
   pieces_left_ = pieces;
   last_.bytes = in.bytes(in.remaining());
 }
@@ -39,7 +39,10 @@ Result<BlockRef> PiecewiseRead::step(const broker::FetchEntry& fetch) {
   if (!piece) return piece.error();
   if (!broker::is_piece(*piece) || is_last_piece(*piece)) return record_is_not_whole();
   piece->bytes.remove_prefix(kPieceHeadBytes);
-  if (!block_) block_ = Block::make(pieces_left_ * broker::kPieceBytes + last_.size());
+  if (!block_) {  // All pieces but the last have the same size.
+    if (piece->size() > kRecordBytesMax / pieces_left_) return record_is_not_whole();
+    block_ = Block::make(pieces_left_ * piece->size() + last_.size());
+  }
   if (!append(*piece)) return record_is_not_whole();
   if (--pieces_left_ != 0) return BlockRef();
   if (!append(last_)) return record_is_not_whole();

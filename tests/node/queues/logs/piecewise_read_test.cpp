@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "base/bound.h"
+
 namespace warren::queue_logs {
 namespace {
 
@@ -29,6 +31,16 @@ TEST_F(PiecewiseReadTest, AStepReadsOneEntryAndMayBeRepeated) {
     EXPECT_FALSE(*read.step(fetch));
   }
   EXPECT_TRUE((*read.step(fetch))->bytes() == record);
+}
+
+TEST_F(PiecewiseReadTest, ARecordOfManySmallPiecesIsWhole) {
+  bound_chooser = [](const char*, std::int64_t, std::int64_t least) { return least; };
+  log = broker::entries_of(record);
+  bound_chooser = nullptr;
+  ASSERT_GT(log.size(), 128U);
+  PiecewiseRead read(log.size(), log.back());
+  for (std::size_t step = 2; step < log.size(); ++step) ASSERT_FALSE(read.step(fetch).value());
+  EXPECT_TRUE(read.step(fetch).value()->bytes() == record);
 }
 
 TEST_F(PiecewiseReadTest, OtherEntriesInPlaceOfItsPiecesAreDamage) {
