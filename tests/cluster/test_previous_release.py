@@ -3,10 +3,13 @@
 import random
 
 from harness import case, check, eq, shows
+from jobs import declare
 from protocol_load import PLUGINS, start_writers
+from test_copies import leader
 from test_faults import ALL
 from test_first_release import previous_programs, restart
 from test_hiccups import JOBS, Subscriber, await_empty_queues, publish
+from test_repeated_publishes import LONG_MS, confirming, named
 from test_standby import caught_up, follow, standby
 from test_stored_upgrades import (CLUSTER, HOSTS, QUEUES, await_three_copies, disabled_flags,
                                   has_messages, has_retired_flags, keeps_hash_mappings, unpack_cluster)
@@ -161,3 +164,18 @@ def test_consumers_of_every_kind_read_the_queues_of_the_other_release(bed, nodes
     owner.queue_declare("stream", durable=True, arguments={"x-queue-type": "stream"})
     publish(owner, "stream", JOBS)
     Subscriber(bed, away, "stream", arguments={"x-stream-offset": "first"}).expect(JOBS)
+
+
+@case(2, stage="upgrade", oracle=False, joined=False, start=False, weight=5)
+def test_a_window_keeps_the_rule_of_the_previous_release_for_its_clients(bed):
+    bed["n1"].bin = previous_programs()
+    bed.start("n1", "n2")
+    bed.join("n2", "n1")
+    declare(bed, "n2", "q", {"x-deduplication-window": LONG_MS})
+    eq(leader(bed, "n2", "q"), "n2")
+    worker = confirming(bed, "n1")
+    for attempt in range(3):
+        eq(worker.publish_confirmed("", "q", "job", named("job")), "ack")
+        check(worker.get("q", no_ack=True), f"attempt {attempt} of the worker arrives")
+    eq(confirming(bed, "n1").publish_confirmed("", "q", "job", named("job")), "ack")
+    check(not worker.get("q"), "the repetition on another channel is dropped")

@@ -83,20 +83,25 @@ bool Deduplicator::is_repetition(const PublishBatch& batch, const RecordRef& rec
   // A leader of release 0.8.0 logs its publisher's number instead, which never ends in these bits.
   constexpr std::uint32_t kEraBits = 3, kEraOfMarks = 2;
   const std::uint32_t id = (static_cast<std::uint32_t>(digest.id) & ~kEraBits) | kEraOfMarks;
-  const codec::Fingerprint fingerprint{
+  codec::Fingerprint fingerprint{
       digest.content.high, static_cast<std::uint32_t>(digest.content.low),
       state_.host.has_lasting_transfers() ? id : id + 1, state_.host.wall_ms()};
-  RecentPublishes& recent = *window();
-  // A worker may have built the properties of a job anew, and so have left its mark out.
-  if (digest.is_marked || batch.traits.role != worker) {
-    if (const codec::Fingerprint* const earlier = recent.find(fingerprint)) {
+  const codec::Fingerprint* const earlier = window()->find(fingerprint);
+  const std::uint32_t old_channel = batch.traits.old_channel;
+  if (old_channel != 0) {
+    // Such a channel may be a worker's, so the rule of its own release applies.
+    if (earlier != nullptr && earlier->id != old_channel) return true;
+    fingerprint.id = old_channel;
+  } else if (digest.is_marked || batch.traits.role != worker) {
+    // A worker may have built the properties of a job anew, and so have left its mark out.
+    if (earlier != nullptr) {
       const bool predates_marks = (earlier->id & kEraBits) != kEraOfMarks;
       if (!predates_marks || (!digest.has_stamps && batch.traits.role != consumer)) return true;
     }
     if (repeats_in_batch(digest.content, record.number, originals)) return true;
   }
-  fresh_.push_back(
-      {record.number, fingerprint, static_cast<std::uint32_t>(digest.id >> 32), digest.is_marked});
+  fresh_.push_back({record.number, fingerprint, static_cast<std::uint32_t>(digest.id >> 32),
+                    !digest.is_marked && old_channel == 0});
   return false;
 }
 
@@ -106,8 +111,8 @@ std::vector<codec::Fingerprint> Deduplicator::remember(std::span<const RecordRef
   for (const RecordRef& record : records) {
     const auto found = std::ranges::lower_bound(fresh_, record.number, {}, &Fresh::record);
     if (found == fresh_.end() || found->record != record.number) continue;
-    const auto& [number, fingerprint, id_rest, is_marked] = *found;
-    if (!is_marked && window_->has_id(fingerprint.id, id_rest) &&
+    const auto& [number, fingerprint, id_rest, counts_reuse] = *found;
+    if (counts_reuse && window_->has_id(fingerprint.id, id_rest) &&
         window_->find(fingerprint) == nullptr)
       ++state_.history().account.reused_ids;
     window_->add(fingerprint, id_rest);

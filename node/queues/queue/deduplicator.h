@@ -55,7 +55,7 @@ class Deduplicator {
     std::uint32_t record;
     codec::Fingerprint fingerprint;
     std::uint32_t id_rest;
-    bool is_marked;
+    bool counts_reuse;  ///< whether its id counts as reused if the window has it
   };
   /// The number of the first record with each key in a batch.
   using Originals = std::map<MessageKey, std::uint32_t>;

@@ -22,22 +22,27 @@ struct PublisherTraits {
   /// A full queue refuses the batch instead of dropping its oldest messages. The role is `unknown`
   /// or `mover`. It needs the feature flag lasting_transfers.
   bool forbids_drops{false};
+  /// A node of release 0.8.0 knows no roles. It sends a random odd number for each channel, and
+  /// another one after a nack. This is that number, or 0.
+  std::uint32_t old_channel{0};
 
   /// Returns the number in pipes and parcels. A leader of release 0.8.0 drops a repetition only if
   /// its number differs from that of the original, so the number includes the time of the publish.
   std::uint32_t encode(std::uint64_t wall_ms) const {
+    if (old_channel != 0) return old_channel;
     if (role == Role::unknown || role == Role::mover)
       return (role == Role::mover ? kMover : 0U) | (forbids_drops ? kForbidsDrops : 0U);
     return static_cast<std::uint32_t>(wall_ms << kTimeShift) |
            static_cast<std::uint32_t>(role) << kRoleShift | (is_stomp ? kStomp : 0U);
   }
-  /// Release 0.8.0 sends a random odd number for a channel.
   static PublisherTraits decode(std::uint64_t number) {
     if ((number & ~std::uint64_t{kMover | kForbidsDrops}) == 0)
       return {(number & kMover) != 0 ? Role::mover : Role::unknown, false,
               (number & kForbidsDrops) != 0};
-    const std::uint64_t role = number % 2 != 0 ? 1 : number >> kRoleShift & kRoleMask;
-    return {static_cast<Role>(role), (number & kStomp) != 0};
+    const bool is_stomp = (number & kStomp) != 0;
+    if (number % 2 != 0)
+      return {Role::publisher, is_stomp, false, static_cast<std::uint32_t>(number)};
+    return {static_cast<Role>(number >> kRoleShift & kRoleMask), is_stomp};
   }
 
  private:

@@ -147,6 +147,7 @@ TEST(PublisherTraits, TheirNumberMeansTheSameToThePreviousRelease) {
       EXPECT_EQ(PublisherTraits::decode(number).is_stomp, is_stomp);
     }
   EXPECT_EQ(PublisherTraits::decode(0xFFFF'FFFF).role, publisher) << "the tag of a channel";
+  EXPECT_EQ(PublisherTraits::decode(0x1234'5679).encode(5), 0x1234'5679U);
 }
 
 }  // namespace
