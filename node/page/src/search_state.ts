@@ -9,22 +9,19 @@ export interface Looked {
   /** The position at which the next request continues; null at the end. */
   next: string | null;
   until?: string | null;
-  /** The counts are absent if the queue's leader runs a release before 0.8.0. */
-  examined?: number;
-  left?: number;
-  unread?: Record<string, number>;
+  examined: number;
+  left: number;
+  unread: Record<string, number>;
   error?: string;
 }
 
 export function withPortion(before: Looked | undefined, portion: Looked): Looked {
   if (!before) return portion;
   const unread = { ...before.unread };
-  for (const [reason, messages] of Object.entries(portion.unread ?? {}))
-    unread[reason] = (unread[reason] ?? 0) + messages;
-  const { examined, ...rest } = portion;
-  const sum = { ...rest, messages: [...before.messages, ...portion.messages], unread };
-  if (examined === undefined || before.examined === undefined) return sum;
-  return { ...sum, examined: before.examined + examined };
+  for (const [reason, number] of Object.entries(portion.unread))
+    unread[reason] = (unread[reason] ?? 0) + number;
+  const messages = [...before.messages, ...portion.messages];
+  return { ...portion, messages, unread, examined: before.examined + portion.examined };
 }
 
 const REASONS: Record<string, string> = {
@@ -34,11 +31,7 @@ const REASONS: Record<string, string> = {
 };
 
 /** A sentence for each kind of message that the search could not read in full. */
-export function gaps({ examined, unread = {} }: Looked): string[] {
-  if (examined === undefined)
-    return [
-      "The queue's leader runs an earlier release. It searches only the first 64 KiB of a body, and no compressed body.",
-    ];
+export function gaps({ unread }: Looked): string[] {
   return Object.entries(unread).map(
     ([reason, messages]) =>
       `${count(messages)} ${messages === 1 ? "message was" : "messages were"} not searched in full: ${REASONS[reason] ?? reason}.`,

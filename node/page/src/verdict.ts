@@ -24,13 +24,6 @@ export interface Verdict {
   unexamined: string[];
 }
 
-/** A row of `/api/problems`. */
-export interface Problem {
-  kind: string;
-  count: number;
-  examples: { vhost: string; name: string; reason: string }[];
-}
-
 /** The fault tolerance as `cluster_status` reports it. Only the nodes know the voters and the replicas. */
 export interface Tolerance {
   text: string;

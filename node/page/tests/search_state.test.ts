@@ -6,14 +6,14 @@ const portion = (more: Partial<Looked>): Looked => ({
   messages: [],
   next: null,
   examined: 5,
+  left: 0,
   unread: {},
   ...more,
 });
 
 test("only a whole search without gaps denies that a message exists", () => {
   assert.match(nothingFound(portion({}), false), /^No message has/);
-  const earlierRelease = { messages: [], next: null };
-  for (const looked of [portion({ next: "1-9" }), portion({ unread: { damaged: 1 } }), earlierRelease])
+  for (const looked of [portion({ next: "1-9" }), portion({ unread: { damaged: 1 } })])
     assert.doesNotMatch(nothingFound(looked, false), /No message has/);
   assert.doesNotMatch(nothingFound(portion({}), true), /No message has/);
 });
@@ -28,5 +28,4 @@ test("the counts and gaps of all portions are kept", () => {
     gaps(sum).map((text) => text.slice(0, 10)),
     ["2 messages", "1 message "],
   );
-  assert.match(gaps(withPortion({ messages: [], next: "1-9" }, sum))[0] ?? "", /earlier release/);
 });

@@ -68,7 +68,7 @@ export function SearchProgress({ search }: { search: ReturnType<typeof useMessag
             </button>
           </>
         )}
-        {looked?.examined !== undefined && (
+        {looked && (
           <output class="faint">
             {count(examined)} examined, {looked.next ? `at most ${count(left)} left` : "none left"}
           </output>
