@@ -33,10 +33,11 @@ QueuesOfLost queues_of_lost(const metadata::Catalogue& catalogue,
   return out;
 }
 
-}  // namespace
-
-QueuesLedAlone lead_queues_alone(Member& app, raft::NodeId other, const RestedCopies* rested) {
-  QueuesLedAlone out;
+/// Makes this node the only voter of the queues in which it votes together with `other`. `rested`
+/// is null unless this node has lately handed its votes over. Returns the number of queues that
+/// wait, because this node may lack confirmed messages.
+std::size_t lead_queues_alone(Member& app, raft::NodeId other, const RestedCopies* rested) {
+  std::size_t behind = 0;
   for (const storage::GroupUid uid : app.replica().groups()) {
     const raft::Config config = app.replica().core(uid)->config();
     if (uid == kMetadataGroup || !config.is_voter(other) || !config.is_voter(app.self())) continue;
@@ -44,12 +45,12 @@ QueuesLedAlone lead_queues_alone(Member& app, raft::NodeId other, const RestedCo
     const bool has_rested = rested != nullptr && rested->contains(uid);
     if ((def != nullptr && app.may_have_lost_its_vote(*def, has_rested)) ||
         !app.replica().go_on_alone(uid))
-      ++out.behind;
-    else
-      out.led.push_back(uid);
+      ++behind;
   }
-  return out;
+  return behind;
 }
+
+}  // namespace
 
 void TwoNodeFailover::check_rested_copies() {
   const membership::LocalState& state = env_.state();
@@ -87,7 +88,7 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
   if (auto begun = replica.go_on_alone(kMetadataGroup); !begun) return begun.error();
   const raft::NodeId self = host_.member()->self();
   const std::size_t behind =
-      lead_queues_alone(*host_.member(), raft::NodeId(other.id), rested_.get()).behind;
+      lead_queues_alone(*host_.member(), raft::NodeId(other.id), rested_.get());
   if (behind > 0)
     env_.warn(
         fmt::format("{} queues wait for {}: this node may lack some of their confirmed messages",

@@ -15,14 +15,6 @@
 
 namespace warren::lifecycle {
 
-struct QueuesLedAlone {
-  std::vector<storage::GroupUid> led;
-  std::size_t behind{0};  ///< These queues wait, because this node may lack confirmed messages.
-};
-/// Makes this node the only voter of the queues in which it votes together with `other`. `rested`
-/// is null unless this node has lately handed its votes over.
-QueuesLedAlone lead_queues_alone(Member& app, raft::NodeId other, const RestedCopies* rested);
-
 class TwoNodeFailover {
  public:
   explicit TwoNodeFailover(Host& host)

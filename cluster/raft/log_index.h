@@ -18,7 +18,6 @@ class LogIndex {
       : base_index_(base_index), base_term_(base_term), last_(base_index) {}
 
   Index base_index() const { return base_index_; }
-  Term base_term() const { return base_term_; }
   Index last_index() const { return last_; }
   Term last_term() const { return runs_.empty() ? base_term_ : runs_.back().term; }
 

@@ -57,7 +57,6 @@ class Client {
 
  private:
   Result<std::string> await(amqp::MethodId id);
-  Result<Frame> read_frame();
   ssize_t send(const char* bytes, std::size_t size);
 
   int fd_{-1};

@@ -27,7 +27,6 @@ class RoleTurns {
   /// The command to begin now: true = elected, false = lost. Nothing while one runs, or nothing changed.
   std::optional<bool> begin();
   void ended() { running_ = false; }
-  bool running() const { return running_; }
 
  private:
   bool told_{false};  // what the last command begun said

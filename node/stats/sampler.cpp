@@ -225,7 +225,6 @@ bool Sampler::look_at_sessions() {
         const broker::ClientInfo client = session->info();
         sum.channels += client.channels;
         ++next_totals_.connections;
-        next_totals_.pending_bytes += client.output_bytes;
         next_totals_.blocked_by_alarm += client.gate == broker::PublishGate::alarm ? 1 : 0;
         next_totals_.blocked_by_flow += client.gate == broker::PublishGate::flow ? 1 : 0;
         const std::array bytes{static_cast<std::int64_t>(traffic.recv_oct),

@@ -50,7 +50,6 @@ struct NodeTotals {
   std::uint64_t connections{0}, channels{0};
   std::uint64_t unacked{0}, unconfirmed{0}, uncommitted{0}, acks_uncommitted{0}, prefetch{0},
       channel_consumers{0};
-  std::uint64_t pending_bytes{0};
   std::uint64_t blocked_by_alarm{0}, blocked_by_flow{0};  ///< publishers' connections
   Millis unacked_since{0};                                ///< of the oldest delivery; 0 = none
   // The mean confirm latency and the mean disc sync time since the previous sample.

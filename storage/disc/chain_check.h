@@ -18,7 +18,6 @@ class ChainCheck final : public rocksdb::WalFilter {
 
   /// What was wrong, with the file; empty when nothing was.
   const std::string& failure() const { return failure_; }
-  std::uint64_t last_number() const { return number_; }
 
  private:
   std::string failure_;

@@ -434,7 +434,6 @@ void PeerLink::maybe_up() {
 void PeerLink::fall(const std::string& why) {
   if (!up_) return;
   up_ = false;
-  ++counts_.downs;
   core_->log.warning(LogArea::cluster, "peer down: peer={} reason=\"{}\"", peer_.node_name, why);
   core_->tell({PeerEvent::Kind::down, shared_from_this(), {}, 0, 0, {Errc::unavailable, why}});
   if (in_) in_->cancel();
@@ -501,7 +500,6 @@ bool PeerLink::in_frames(InStream* stream, std::vector<LaneFrame> frames, std::o
   std::size_t bytes = 0;
   for (const LaneFrame& frame : frames) bytes += frame.bytes.size() + sizeof frame;
   if (!frames.empty()) {
-    counts_.frames_received += frames.size();
     peer_sent_.frames += frames.size();
     counts_.bytes_received += bytes;
     untaken_ += bytes;

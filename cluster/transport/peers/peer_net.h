@@ -109,9 +109,8 @@ struct PeerState {
   std::string last_error;                ///< of the last attempt that failed; empty while up
   bool ended{false};  ///< the process with `incarnation` has ended; see end_evidence.h
   Millis skew_ms{0};  ///< its clock less ours, at the last handshake
-  std::uint64_t frames_sent{0}, bytes_sent{0}, frames_received{0}, bytes_received{0};
+  std::uint64_t frames_sent{0}, bytes_sent{0}, bytes_received{0};
   std::array<std::uint64_t, kCarriers> bytes_sent_over{};  ///< bytes_sent, by Carrier
-  std::uint64_t downs{0};
   std::array<std::size_t, kLanes> unsent_bytes{};
 };
 

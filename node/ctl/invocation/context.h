@@ -64,7 +64,6 @@ struct Globals {
   bool no_headers{false};
   bool dry_run{false};
   std::string cookie;
-  bool stacktrace{false};
   bool help{false};
   bool version{false};
   bool legacy{false};

@@ -150,7 +150,6 @@ bool set_global(const GlobalOption& global, const RawOption& option, Globals& to
   if (name == "no-table-headers") to.no_headers = true;
   if (name == "dry-run") to.dry_run = true;
   if (name == "erlang-cookie") to.cookie = value;
-  if (name == "print-stacktrace") to.stacktrace = true;
   if (name == "help") to.help = true;
   if (name == "version") to.version = true;
   if (name == "legacy-output") to.legacy = true;

@@ -118,17 +118,10 @@ namespace {
 
 constexpr std::size_t kKeptRowBytes = 256;  // its place in the ranking
 
-ListQuery ordered(ListQuery query, Listing::Order order) {
-  if (order != Listing::Order::newest_first || !query.sort.empty()) return query;
-  query.sort = {"time"};
-  query.reverse = true;
-  return query;
-}
-
 }  // namespace
 
 Listing::Listing(ListQuery query, Order order, AnswerCharge charge)
-    : query_(ordered(std::move(query), order)), order_(order), charge_(std::move(charge)) {}
+    : query_(std::move(query)), order_(order), charge_(std::move(charge)) {}
 
 void Listing::add(json::object row) {
   ++total_;

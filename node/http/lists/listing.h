@@ -56,8 +56,8 @@ struct ListQuery {
 
 class Listing {
  public:
-  /// The order of rows with equal sort keys. Without a sort column, newest_first orders by `time`.
-  enum class Order : std::uint8_t { as_given, by_name, newest_first };
+  /// The order of rows with equal sort keys.
+  enum class Order : std::uint8_t { as_given, by_name };
 
   Listing(ListQuery query, Order order, AnswerCharge charge = {});
 

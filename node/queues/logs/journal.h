@@ -119,7 +119,6 @@ class Journal {
   std::map<storage::GroupUid, std::shared_ptr<LocalLog>> logs_;
   storage::WriteBatch batch_;
   Ticket open_{};
-  std::vector<LocalLog*> open_logs_;
   bool must_sync_{false};
   bool synced_{true};  ///< the last batch submitted was, so that all before it are with it
   std::deque<Ticket> in_flight_;
