@@ -16,6 +16,9 @@
 namespace warren::storage {
 namespace {
 
+/// RocksDB cleans up after a failed ingestion on the thread that has asked for it.
+thread_local bool is_ingesting_table = false;
+
 /// Whether a quarter of some evenly spread samples shrink.
 bool is_compressible(const GrowingTables::Table& table) {
   constexpr std::uint64_t kSamples = 16;
@@ -58,7 +61,9 @@ rocksdb::Status complete_and_ingest(OpenDatabase& open, const GrowingTables::Tab
   rocksdb::IngestExternalFileOptions how;
   how.move_files = files.LinkFile(path, link, {}, nullptr).ok();
   how.write_global_seqno = false;
+  is_ingesting_table = true;
   status = open.db->IngestExternalFile(open.bodies.handle(), {how.move_files ? link : path}, how);
+  is_ingesting_table = false;
   if (!status.ok()) (void)files.DeleteFile(link, {}, nullptr);
   return status;
 }
@@ -71,7 +76,8 @@ class TableKeepingFiles final : public rocksdb::FileSystemWrapper {
   const char* Name() const override { return "warren.table_keeping_files"; }
   rocksdb::IOStatus DeleteFile(const std::string& name, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override {
-    if (health_.has_failed() && name.ends_with(".sst")) return rocksdb::IOStatus::OK();
+    if (is_ingesting_table && health_.has_failed() && name.ends_with(".sst"))
+      return rocksdb::IOStatus::OK();
     return target()->DeleteFile(name, options, debug);
   }
 

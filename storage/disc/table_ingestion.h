@@ -16,9 +16,9 @@ struct OpenDatabase;
 /// The file keeps its present name too. Repeat: after a failure, the call begins anew.
 rocksdb::Status ingest_table(OpenDatabase& open, const GrowingTables::Table& table);
 
-/// Wraps `files`, so that no table is deleted after a failure. RocksDB deletes an ingested table if
-/// the sync of its MANIFEST fails, although the next opening may find the table named there.
-/// That opening deletes the table otherwise.
+/// Wraps `files`, so that an ingestion deletes no table once the store has failed. RocksDB deletes
+/// an ingested table if the sync of its MANIFEST fails, although the next opening may find the
+/// table named there. That opening deletes the table otherwise.
 std::shared_ptr<rocksdb::FileSystem> with_tables_kept_after_failure(
     const std::shared_ptr<rocksdb::FileSystem>& files, const Health& health);
 
