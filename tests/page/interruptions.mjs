@@ -92,8 +92,7 @@ async function previewLimit(queue) {
   await page.getByLabel("Queue type").selectOption("quorum");
   await button("Preview the change").click();
   await page.getByRole("button", { name: /^Apply/ }).click();
-  await dialog.getByText("x-max-length").first().waitFor();
-  if (await dialog.getByRole("textbox").count()) await dialog.getByRole("textbox").fill(queue);
+  await dialog.getByRole("textbox").fill(queue);
 }
 
 await ask("PUT", "/users/app", { password: "app", tags: "" });
@@ -134,9 +133,9 @@ await test("an alteration whose queue loses its leader is made, and keeps the me
   await declare("n3", "orders", TOTAL);
   await previewLimit("orders");
   await fault("pause n3");
-  await Promise.all([page.waitForRequest(/orders\/alter\?plan=/), button("Alter orders").click()]);
-  await fault("kill n3");
   try {
+    const sent = [page.waitForRequest(/orders\/alter\?plan=/), button("Alter orders").click()];
+    await Promise.all(sent).finally(() => fault("kill n3"));
     await dialog.waitFor({ state: "hidden" });
   } finally {
     await fault("start n3");
