@@ -97,6 +97,7 @@ export async function requestText<T>(
   text?: string,
   signal?: AbortSignal,
 ): Promise<T> {
+  signal?.throwIfAborted();
   const stop = new AbortController();
   const giveUp = () => stop.abort();
   signal?.addEventListener("abort", giveUp);
