@@ -75,7 +75,7 @@ std::optional<Result<FollowedFiles>> read_followed_files(const std::string& path
     digest = broker::routing::stable_hash(file.text, digest);
     documents->push_back({std::move(file.path), std::move(file.text)});
   }
-  return Result<FollowedFiles>({version, std::move(documents), fmt::format("{:016x}", digest)});
+  return FollowedFiles{version, std::move(documents), fmt::format("{:016x}", digest)};
 }
 
 }  // namespace
