@@ -212,10 +212,19 @@ TEST_F(DiscIoErrorTest, TheStoreOpensAfterTheManifestSyncOfAnIngestionHasFailed)
 }
 
 TEST_F(DiscIoErrorTest, TheStoreOpensAfterTheManifestSyncHasFailedWhileItClosed) {
+  store_.reset();
+  DiscOptions options;
+  options.path = dir_.store();
+  options.reclaim_interval = {};
+  options.growing_write_bytes = kLongTailBytes;
+  options.vital_group = 99;  // Only a store with safety copies hands its tables over when it closes.
+  store_ = open_disc_store_on(env_, options, log_).value();
+  store_->floors_loaded();
   allow_growing_tables(*store_);
   ASSERT_TRUE(store_->write(one_entry(1, 1, incompressible(50'000)), Durability::synced));
   plan_.fail = Fail::manifest_sync;
   store_.reset();
+  EXPECT_TRUE(plan_.has_linked_table) << "the handover must have begun";
   EXPECT_EQ(files(dir_.store(), ".open").size(), 1U) << "the handover must have failed";
   plan_.fail = Fail::nothing;
   store_ = must_open(dir_.store());
