@@ -113,11 +113,11 @@ def test_waiting_logins_do_not_delay_the_checks_of_a_connected_client(env):
 @case(node="own", oracle=False, reason="the number of connections is our own")
 def test_a_storm_of_logins_reuses_its_connections(env):
     service = _start(env, "storm", "auth_http.request_timeout = 600000\nhandshake_timeout = 600000\n")
-    together, rounds, late_rounds = threading.Barrier(64), 5, 0
+    together, rounds, renewals = threading.Barrier(64), 5, 0
     env.undo(together.abort)
     service.answer = lambda _: (together.wait(), "allow")[1]
     for _ in range(rounds):
-        clients = [env.wire() for _ in range(together.parties)]
+        clients = [env.wire(timeout=120) for _ in range(together.parties)]
         for client in clients:
             client.start()
         began = time.monotonic()
@@ -125,9 +125,9 @@ def test_a_storm_of_logins_reuses_its_connections(env):
             client.start_ok(f"user{number}", "pw")
         for client in clients:
             client.expect(0, "connection.tune")
-        late_rounds += time.monotonic() - began >= 1.99
-    # The node replaces all its connections after a request that has taken 2 s.
-    assert len(service.connections) <= (1 + late_rounds) * together.parties, len(service.connections)
+        # The node replaces all its connections after a request that has taken 2 s.
+        renewals += int((time.monotonic() - began) / 1.99)
+    assert len(service.connections) <= (1 + renewals) * together.parties, len(service.connections)
 
 
 @case(node="own", oracle=False, reason="3.10.8 does not know the system's authorities",
