@@ -64,7 +64,7 @@ await test("the warning of lost dead letters is repeated on the queue's page", a
     properties: {},
   });
   await page.getByRole("listitem").filter({ hasText: "lossy (/) loses" }).getByRole("link").click();
-  await page.getByText("loses its dead letters: exchange 'retry' does not exist").waitFor();
+  await page.getByText("it loses its dead letters: exchange 'retry' does not exist").waitFor();
 });
 
 await test("a search finds a gzip body, begins at the newest message, and admits what it cannot read", async () => {

@@ -125,6 +125,12 @@ export async function visitor(url, options = {}) {
       await page.getByLabel("Password").fill(password);
       await button("Log in").click();
     },
+    /** A refused poll can show the login form before the logout has been answered, so this awaits the answer. */
+    logOut: (tab = page) =>
+      Promise.all([
+        tab.waitForResponse((answer) => answer.request().method() === "DELETE" && answer.status() === 204),
+        tab.getByRole("button", { name: "Log out" }).click(),
+      ]),
     /** Answers the dialog that asks before something is destroyed. One that ends with a `report` is closed. */
     agree: async (words, typed, report) => {
       const dialog = page.getByRole("dialog");

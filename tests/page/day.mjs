@@ -93,6 +93,7 @@ export async function day(url) {
     await page.getByText("1 shown.").waitFor();
     await button("Look again").click();
     const boxes = page.getByRole("checkbox", { name: /^Choose the message/ });
+    await boxes.nth(21).waitFor({ state: "detached" });
     await boxes.nth(0).check();
     await boxes.nth(1).check();
     await button("Move…").click();
@@ -100,6 +101,7 @@ export async function day(url) {
     await button("Move 2 chosen messages").click();
     await agree("Move 2 chosen messages from orders to later", undefined, "Moved 2 messages from orders");
     await button("Move…").waitFor({ state: "hidden" });
+    await boxes.nth(19).waitFor({ state: "detached" });
     await boxes.nth(0).check();
     await button("Remove…").click();
     await agree("Remove 1 message from orders");

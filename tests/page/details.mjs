@@ -77,6 +77,7 @@ await test("delayed messages are cancelled singly or by a counted id, and their 
   ]) {
     await row(key).getByRole("button", { name: "Cancel…" }).click();
     await agree("Cancel 1 delayed message", undefined, report);
+    await row(key).waitFor({ state: "detached" });
   }
   assert.deepEqual(await waiting(), ["first", "third", "last"]);
   await page.getByLabel("Exact message id").fill("twin");

@@ -291,12 +291,9 @@ async function nextUser(me) {
 
   await test("the next user gets a fresh page, after a logout in this tab or in another", async () => {
     await open("queues?vhost=south", "Queues of south");
-    await Promise.all([
-      page.waitForResponse((answer) => answer.request().method() === "DELETE" && answer.status() === 204),
-      button("Log out").click(),
-    ]);
+    await me.logOut();
     await isFresh("model");
-    await button("Log out").click();
+    await me.logOut();
     await isFresh("guest");
 
     await open("queues?vhost=south", "Queues of south");
@@ -305,7 +302,8 @@ async function nextUser(me) {
     await button("Delete found with 1 message").waitFor();
     const other = await page.context().newPage();
     await other.goto(url);
-    await other.getByRole("button", { name: "Log out" }).click();
+    await me.logOut(other);
+    await other.waitForFunction(() => !localStorage.getItem("warren.cookie"));
     await isFresh("model");
     assert.deepEqual(me.faults, []);
   });

@@ -41,7 +41,7 @@ for (const [queue, url, way] of [
   ["proxied", proxy.url, "behind a proxy that ends TLS"],
 ])
   await test(`${way}, the page follows a queue, purges it, downloads, and has a secure cookie`, () =>
-    visit(url, queue, async ({ page, open, button, agree, showsCount }) => {
+    visit(url, queue, async ({ page, open, button, agree, logOut, showsCount }) => {
       const [{ secure, httpOnly, path }] = await page.context().cookies();
       assert.deepEqual([secure, httpOnly, path], [true, true, "/mq"]);
       await publish(queue);
@@ -54,7 +54,7 @@ for (const [queue, url, way] of [
       await open("definitions", "Definitions");
       const [file] = await Promise.all([page.waitForEvent("download"), button("Download").click()]);
       assert.match(readFileSync(await file.path(), "utf8"), new RegExp(`"name":"${queue}"`));
-      await button("Log out").click();
+      await logOut();
       await page.getByLabel("Password").waitFor();
       assert.deepEqual(await page.context().cookies(), []);
     }));
