@@ -7,6 +7,7 @@
 #include "node/migration/queues/arrival.h"
 #include "node/migration/steps/migration.h"
 #include "node/migration/steps/plan.h"
+#include "node/migration/steps/source.h"
 
 namespace warren::migration {
 
@@ -251,6 +252,12 @@ void Ending::clean_old_broker(json::object account) {
         !kept.contains({text_in(row, "vhost"), text_in(row, "name")}))
       requests.push_back({HttpMethod::remove,
                           api_path({"exchanges", text_in(row, "vhost"), text_in(row, "name")})});
+  // An interrupted step may have left a user behind. The one that sends the requests goes last.
+  const std::string prefix = own_user_prefix(context_.env.catalogue());
+  for (const json::value& item : array_in(context_.estate->definitions, "users"))
+    if (const std::string name = text_in(object_of(item), "name");
+        name.starts_with(prefix) && name != context_.record.source.user)
+      requests.push_back({HttpMethod::remove, api_path({"users", name})});
   if (context_.record.source.own_user)
     requests.push_back({HttpMethod::remove, api_path({"users", context_.record.source.user})});
   context_.old.send_all(

@@ -8,7 +8,6 @@
 
 #include "base/error_cause.h"
 #include "node/access/passwords.h"
-#include "node/broker/routing/stable_hash.h"
 #include "node/migration/mqtt/old_mqtt.h"
 #include "node/migration/queues/stored_totals.h"
 #include "node/migration/relay/relay.h"
@@ -264,12 +263,12 @@ void Opening::create_user() {
     return store_record();
   Source login = record_.source;
   login.own_user = true;
-  login.user = fmt::format(
-      "{}{:08x}", kOwnPrefix,
-      static_cast<std::uint32_t>(broker::routing::stable_hash(env_.catalogue().cluster().id)));
-  login.password = stored_.source.own_user
-                       ? stored_.source.password
-                       : fmt::format("Wm-{:016x}{:016X}", env_.random(), env_.random());
+  login.user = stored_.source.user;
+  login.password = stored_.source.password;
+  if (!stored_.source.own_user) {
+    login.user = fmt::format("{}.{:x}", own_user_prefix(env_.catalogue()), env_.wall_ms());
+    login.password = fmt::format("Wm-{:016x}{:016X}", env_.random(), env_.random());
+  }
   std::vector<ApiRequest> requests =
       grants(login.user, {estate_->vhosts.begin(), estate_->vhosts.end()});
   requests.insert(requests.begin(),

@@ -7,6 +7,7 @@
 
 #include "base/plumbing/strings.h"
 #include "base/uri.h"
+#include "node/broker/routing/stable_hash.h"
 
 namespace warren::migration {
 
@@ -135,6 +136,11 @@ Result<void> add_listeners(Source& source, const Estate& estate, const std::stri
   if (source.addresses["amqp"].empty())
     return make_error(Errc::unsupported, "the old broker has no listener for AMQP 0-9-1");
   return {};
+}
+
+std::string own_user_prefix(const metadata::Catalogue& catalogue) {
+  const std::uint64_t hash = broker::routing::stable_hash(catalogue.cluster().id);
+  return fmt::format("{}{:08x}", kOwnPrefix, static_cast<std::uint32_t>(hash));
 }
 
 std::vector<ApiRequest> grants(const std::string& user, const std::vector<std::string>& vhosts) {

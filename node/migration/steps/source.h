@@ -17,6 +17,9 @@ Result<Source> source_of(const json::object& args);
 Result<void> add_listeners(Source& source, const Estate& estate, const std::string& ports,
                            Findings& findings);
 
+/// The beginning of the names of the users that this cluster creates on the old broker.
+std::string own_user_prefix(const metadata::Catalogue& catalogue);
+
 /// The requests that give `user` all permissions in these virtual hosts.
 std::vector<ApiRequest> grants(const std::string& user, const std::vector<std::string>& vhosts);
 

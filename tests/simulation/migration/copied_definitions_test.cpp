@@ -141,5 +141,23 @@ TEST_F(MigratingDefinitions, OnlyAQuorumQueueWithoutADeliveryLimitRequeuesToTheB
   EXPECT_FALSE(requeues_to_back(old_, "unlimited"));
 }
 
+TEST_F(MigratingDefinitions, ALateRequestOfAnEarlierStepNeitherLocksTheMigrationOutNorLeavesAUser) {
+  declare(old_, "orders");
+  publish(old_, {"", "orders"}, 5);
+  run("start");
+  const std::string earlier_user = migration::stored_record(here()).source.user;
+  run("finish");
+  ScriptedClient& straggler = connect(new_);
+  run("back");
+  ASSERT_EQ(phase(), "returning");
+  set_user(old_, earlier_user.c_str(), "stale");
+  restart_after_idle_time();
+  straggler.use(nullptr);
+  pass_seconds(20);
+  EXPECT_EQ(phase(), "returned") << status();
+  EXPECT_EQ(length(old_, "orders"), 5U);
+  EXPECT_EQ(old_.site.catalogue().users().size(), 1U);
+}
+
 }  // namespace
 }  // namespace warren::simulation::sites
