@@ -90,13 +90,17 @@ class Nodes:
             self._by_thread.setdefault(threading.get_ident(), []).append(made)
         return made
 
-    def incidents_of_test(self, shared):
-        """Examines the nodes that the calling thread's test has made, and the shared ones that have died.
+    def end_test(self, shared):
+        """Returns the incidents of the nodes that the calling thread's test has made, and of dead shared ones.
 
         The log of a shared node that lives is read at the end of the run.
         """
         with self.lock:
             own = self._by_thread.pop(threading.get_ident(), [])
+        for stopped in (one for one in own if one.process is None):
+            # The folders stay in memory until the run ends, and each store reserves 64 MiB.
+            for reserve in stopped.folder.glob("data/*/store*/RESERVE"):
+                reserve.unlink()
         return node_mod.incidents_of(own + [one for one in (shared, *self.joined) if one and one.died()])
 
     def get(self, group):
