@@ -152,7 +152,7 @@ def test_a_real_cycle_still_ends_after_a_message_was_sent_back(env):
     until_count(at.ch, "dead", 1)
 
 
-@case(**OURS)
+@case(heavy=True, **OURS)
 def test_large_messages_go_back_after_a_client_has_returned_them(env):
     at, sent = Letters(env), [letter * (3 << 20) for letter in "abcde"]
     at.queue("work")
@@ -161,7 +161,8 @@ def test_large_messages_go_back_after_a_client_has_returned_them(env):
     for got in [at.ch.get("dead") for _ in range(3)]:
         at.ch.reject(got.delivery_tag, requeue=True)
     until_count(at.ch, "dead", 5)
-    eq(at.send_back()["sent"], 5)
+    report = at.send_back()
+    eq(report["sent"], 5, report)
     assert at.take("work") == sent
 
 
