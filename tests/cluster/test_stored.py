@@ -1,6 +1,6 @@
 """What the first release stored opens whole, also when the node is killed meanwhile.
 
-The folders come from stored/, whose README says what is in them.
+The folders come from stored/, whose README describes them.
 """
 
 import contextlib
