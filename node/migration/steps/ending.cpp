@@ -36,7 +36,7 @@ void list_clients_here(Env& env, std::function<void(Result<std::vector<OldClient
 
 std::vector<metadata::Command> closing_commands(Record record, json::object account) {
   account["cautions"] = to_json_array(
-      {fmt::format("delete the user and the exchanges of the old broker whose names begin with "
+      {fmt::format("delete the users and the exchanges of the old broker whose names begin with "
                    "'{}', but keep the exchanges until the returned messages have been consumed",
                    kOwnPrefix)});
   record.phase = record.phase == Phase::returning ? Phase::returned : Phase::finished;

@@ -159,5 +159,17 @@ TEST_F(MigratingDefinitions, ALateRequestOfAnEarlierStepNeitherLocksTheMigration
   EXPECT_EQ(old_.site.catalogue().users().size(), 1U);
 }
 
+TEST_F(MigratingDefinitions, ADiscardedRehearsalLeavesNoUserOfAnEarlierAttempt) {
+  define(old_, "vhosts", R"("name": "closed")");
+  run("rehearse");
+  const migration::Source earlier = migration::stored_record(here()).source;
+  ASSERT_TRUE(earlier.own_user);
+  run("discard");
+  set_user(old_, earlier.user.c_str(), "stale");
+  run("rehearse");
+  run("discard");
+  EXPECT_EQ(old_.site.catalogue().users().size(), 1U);
+}
+
 }  // namespace
 }  // namespace warren::simulation::sites
