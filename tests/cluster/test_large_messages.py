@@ -161,16 +161,14 @@ def test_bodies_in_growing_tables_outlast_the_death_of_all_nodes(bed):
     channel = bed.channel("n1")
     channel.queue_declare("q", durable=True)
     channel.tx_select()
-    has_grown = False
     for first in range(0, 300, 10):
         for number in range(first, first + 10):
             channel.basic_publish("", "q", body(number), PERSISTENT)
         channel.tx_commit()
-        # A node hands its growing tables over after three quiet seconds.
-        has_grown = has_grown or any(list(store_of(host).glob("*.open")) for host in bed)
         consume(channel, range(first, first + 10) if first < 150 else ())
+    # This looks at once, because a node hands its growing tables over after three quiet seconds.
+    check(any(list(store_of(host).glob("*.open")) for host in bed), "no node has a growing table")
     bed.power_off("n1", "n2", "n3")
-    check(has_grown, "no node has had a growing table")
     bed.start("n1", "n2", "n3")
     channel = bed.channel("n2")
     consume(channel, range(150, 300))
