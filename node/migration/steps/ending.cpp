@@ -252,14 +252,9 @@ void Ending::clean_old_broker(json::object account) {
         !kept.contains({text_in(row, "vhost"), text_in(row, "name")}))
       requests.push_back({HttpMethod::remove,
                           api_path({"exchanges", text_in(row, "vhost"), text_in(row, "name")})});
-  // An interrupted step may have left a user behind. The one that sends the requests goes last.
-  const std::string prefix = own_user_prefix(context_.env.catalogue());
-  for (const json::value& item : array_in(context_.estate->definitions, "users"))
-    if (const std::string name = text_in(object_of(item), "name");
-        name.starts_with(prefix) && name != context_.record.source.user)
-      requests.push_back({HttpMethod::remove, api_path({"users", name})});
-  if (context_.record.source.own_user)
-    requests.push_back({HttpMethod::remove, api_path({"users", context_.record.source.user})});
+  for (ApiRequest& request : own_user_deletions(context_.env.catalogue(), context_.record.source,
+                                                array_in(context_.estate->definitions, "users")))
+    requests.push_back(std::move(request));
   context_.old.send_all(
       std::move(requests),
       lifetime_.guard([this, account = std::move(account)](const Result<void>& cleaned) {

@@ -266,9 +266,7 @@ void Opening::create_user() {
   login.user = stored_.source.user;
   login.password = stored_.source.password;
   if (!stored_.source.own_user) {
-    login.user = own_user_prefix(env_.catalogue());
-    // `discard` deletes only the stored user, so all attempts of a rehearsal share one name.
-    if (goal_ != Phase::rehearsing) login.user += fmt::format(".{:x}", env_.wall_ms());
+    login.user = fmt::format("{}.{:x}", own_user_prefix(env_.catalogue()), env_.wall_ms());
     login.password = fmt::format("Wm-{:016x}{:016X}", env_.random(), env_.random());
   }
   std::vector<ApiRequest> requests =

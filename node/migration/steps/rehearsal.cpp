@@ -7,8 +7,10 @@
 
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/json_values.h"
 #include "node/migration/definitions/comparison.h"
 #include "node/migration/steps/ending.h"
+#include "node/migration/steps/source.h"
 
 namespace warren::migration {
 
@@ -70,21 +72,28 @@ void Discard::delete_next() {
 }
 
 void Discard::restore_baseline() {
-  const auto forget = [this](const Result<void>& cleaned) {
-    json::object result;
-    if (!cleaned)
-      result["warnings"] = to_json_array({fmt::format("delete the user '{}' on the old broker: {}",
-                                                      record_.source.user, cleaned.error().text)});
-    commit_all(env_, delete_notes(env_.catalogue()), then([this, result] { end(result); }));
-  };
-  import_here(
-      env_, text_in(stored_note(env_.catalogue(), kBaselineNote), "definitions"), Import::apply,
-      then([this, forget] {
-        std::vector<ApiRequest> requests;
-        if (record_.source.own_user)
-          requests.push_back({HttpMethod::remove, api_path({"users", record_.source.user})});
-        old_.send_all(std::move(requests), forget);
-      }));
+  import_here(env_, text_in(stored_note(env_.catalogue(), kBaselineNote), "definitions"),
+              Import::apply, then([this] { delete_own_users(); }));
+}
+
+void Discard::delete_own_users() {
+  old_.send({HttpMethod::get, "users"}, [this](const Result<std::string>& text) {
+    if (!text) return forget(text.error());
+    const auto users = broker::parse_json(*text);
+    if (!users || !users->is_array())
+      return forget(make_error(Errc::invalid_argument, "its list of users is unreadable"));
+    old_.send_all(own_user_deletions(env_.catalogue(), record_.source, users->get_array()),
+                  [this](const Result<void>& cleaned) { forget(cleaned); });
+  });
+}
+
+void Discard::forget(const Result<void>& cleaned) {
+  json::object result;
+  if (!cleaned)
+    result["warnings"] = to_json_array(
+        {fmt::format("delete any users of the old broker whose names begin with '{}': {}",
+                     own_user_prefix(env_.catalogue()), cleaned.error().text)});
+  commit_all(env_, delete_notes(env_.catalogue()), then([this, result] { end(result); }));
 }
 
 }  // namespace warren::migration

@@ -17,6 +17,8 @@ class Discard final : public Command {
  private:
   void delete_next();
   void restore_baseline();
+  void delete_own_users();
+  void forget(const Result<void>& cleaned);
 
   Env& env_;
   Record record_;

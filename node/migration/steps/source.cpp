@@ -143,6 +143,18 @@ std::string own_user_prefix(const metadata::Catalogue& catalogue) {
   return fmt::format("{}{:08x}", kOwnPrefix, static_cast<std::uint32_t>(hash));
 }
 
+std::vector<ApiRequest> own_user_deletions(const metadata::Catalogue& catalogue,
+                                           const Source& source, const json::array& listed) {
+  const std::string prefix = own_user_prefix(catalogue);
+  std::vector<ApiRequest> requests;
+  for (const json::value& user : listed)
+    if (const std::string name = text_in(object_of(user), "name");
+        name.starts_with(prefix) && name != source.user)
+      requests.push_back({HttpMethod::remove, api_path({"users", name})});
+  if (source.own_user) requests.push_back({HttpMethod::remove, api_path({"users", source.user})});
+  return requests;
+}
+
 std::vector<ApiRequest> grants(const std::string& user, const std::vector<std::string>& vhosts) {
   std::vector<ApiRequest> requests;
   requests.reserve(vhosts.size());

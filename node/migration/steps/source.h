@@ -20,6 +20,11 @@ Result<void> add_listeners(Source& source, const Estate& estate, const std::stri
 /// The beginning of the names of the users that this cluster creates on the old broker.
 std::string own_user_prefix(const metadata::Catalogue& catalogue);
 
+/// The requests that delete this cluster's users on the old broker, whose users `listed` are. An
+/// interrupted step may have left one behind. The user of `source` sends them, so it goes last.
+std::vector<ApiRequest> own_user_deletions(const metadata::Catalogue& catalogue,
+                                           const Source& source, const json::array& listed);
+
 /// The requests that give `user` all permissions in these virtual hosts.
 std::vector<ApiRequest> grants(const std::string& user, const std::vector<std::string>& vhosts);
 

@@ -159,14 +159,14 @@ TEST_F(MigratingDefinitions, ALateRequestOfAnEarlierStepNeitherLocksTheMigration
   EXPECT_EQ(old_.site.catalogue().users().size(), 1U);
 }
 
-TEST_F(MigratingDefinitions, ADiscardedRehearsalLeavesNoUserOfAnEarlierAttempt) {
+TEST_F(MigratingDefinitions, ALateRequestOfAnEarlierRehearsalLeavesNoUserAfterTheDiscard) {
   define(old_, "vhosts", R"("name": "closed")");
   run("rehearse");
   const migration::Source earlier = migration::stored_record(here()).source;
   ASSERT_TRUE(earlier.own_user);
   run("discard");
-  set_user(old_, earlier.user.c_str(), "stale");
   run("rehearse");
+  set_user(old_, earlier.user.c_str(), "stale");
   run("discard");
   EXPECT_EQ(old_.site.catalogue().users().size(), 1U);
 }

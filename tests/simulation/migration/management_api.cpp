@@ -60,7 +60,7 @@ outbound::HttpResponse read_page(const Listener& listener, const App& node, cons
                                     {"arguments", table_to_json(queue->arguments)},
                                     {"exclusive", queue->exclusive},
                                     {"auto_delete", queue->auto_delete}});
-  } else if (page == "exchanges" || page == "bindings") {
+  } else if (page == "exchanges" || page == "bindings" || page == "users") {
     rows = json::parse(broker::export_definitions(catalogue, {})).at(page).as_array();
   } else if (page == "connections") {
     rows = listener.applications();
