@@ -125,6 +125,7 @@ bool GroupQueue::drop_late_publishes() {
   const OrderGuard* asked = nullptr;
   bool is_protected = false;
   std::set<const OrderGuard*> late;
+  const Millis doubts_since = std::exchange(outbox_.doubts_since, std::nullopt).value_or(now);
   for (Sending& sending : outbox_.all) {
     if (!sending.batch || !sending.batch->order_guard) continue;
     PublishBatch& batch = *sending.batch;
@@ -137,10 +138,13 @@ bool GroupQueue::drop_late_publishes() {
     if (suspects_leader()) return false;
     if (!late.contains(&guard)) continue;
     const OrderGuard::Verdict verdict = guard.judge_late(batch);
-    if (verdict == OrderGuard::Verdict::overtaken)
-      guard.refuse(batch, std::exchange(sending.records, {}), *def_);
-    else if (verdict == OrderGuard::Verdict::unknown && now - since_ < kCatchUpMs)
+    if (verdict == OrderGuard::Verdict::in_order) continue;
+    if (verdict == OrderGuard::Verdict::unknown &&
+        now - std::max(since_, doubts_since) < kCatchUpMs) {
+      outbox_.doubts_since = doubts_since;
       return false;
+    }
+    guard.refuse(batch, std::exchange(sending.records, {}), *def_);
   }
   outbox_.has_met_fault = false;
   return true;

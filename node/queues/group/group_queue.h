@@ -166,6 +166,8 @@ class GroupQueue final : public QueueProxy, private Publisher {
     std::int64_t bytes{0};    ///< of the others
     bool is_replaying{false};  ///< the publishes of an outage go on with the next tick
     bool has_met_fault{false};  ///< the leader was lost or suspected, so the unsent publishes may be late
+    /// Since when a late publish has waited for the metadata to tell whether its publisher has moved.
+    std::optional<Millis> doubts_since;
   };
   Outbox outbox_;
   Queued<Waiting> waiting_;

@@ -203,6 +203,59 @@ TEST_F(LatePublishTest, APublisherThatStaysGetsItsConfirms) {
   EXPECT_EQ(take_all(), (Texts{"successor", "old", "recent"}));
 }
 
+/// A publisher that seems connected has sent one message during a cut that has just ended.
+class ResumablePublisherTest : public OutageTest {
+ protected:
+  struct Guard final : OrderGuard {
+    bool protects(const metadata::QueueDef&) const override { return true; }
+    bool has_publisher_left() const override { return false; }
+    bool may_publisher_have_moved() const override { return is_in_doubt; }
+    void refuse(PublishBatch&, std::span<const RecordRef>, const metadata::QueueDef&) override {
+      has_refused = true;
+    }
+    bool is_in_doubt{true}, has_refused{false};
+  };
+  struct Listener final : Publisher {
+    void on_settled(PublishBatch&) override {}
+  };
+
+  void publish_during_cut() {
+    begin();
+    cut_off();
+    batch_->block = Block::make(256);
+    RecordHeader header{};
+    header.expiration_ms = kNoExpiration;
+    append_record(*batch_->block, header, "", "q", std::string(2, '\0'));
+    batch_->count = 1;
+    batch_->order_guard = guard_;
+    batch_->begun_ms = broker(1).steady_ms();
+    const RecordRef record{0, 0};
+    broker(1).queues().endpoint(uid_)->publish(*batch_, {&record, 1});
+    pass(OrderGuard::kLateMs);
+    heal();
+    pass(1'000);
+    ASSERT_FALSE(batch_->settled());
+  }
+
+  const std::shared_ptr<Guard> guard_{std::make_shared<Guard>()};
+  const PublishBatchRef batch_{new PublishBatch(std::make_shared<Listener>())};
+};
+
+TEST_F(ResumablePublisherTest, ALateMessageIsStoredOnceTheNodeKnowsThatTheSessionHasStayed) {
+  publish_during_cut();
+  guard_->is_in_doubt = false;
+  pass(100);
+  EXPECT_FALSE(guard_->has_refused);
+  EXPECT_EQ(take_all().size(), 1U);
+}
+
+TEST_F(ResumablePublisherTest, ALateMessageIsRefusedIfTheNodeCannotFindOutWhereTheSessionIs) {
+  publish_during_cut();
+  pass(3'000);
+  EXPECT_TRUE(guard_->has_refused);
+  EXPECT_EQ(take_all(), Texts{});
+}
+
 TEST_F(LatePublishTest, MessagesWithoutConfirmsOutlastAnOutageOfMessageGroups) {
   begin_with_message_groups();
   publish_during_cut();
