@@ -22,6 +22,10 @@ PublisherOrder::PublisherOrder(const Caller& caller)
     : broker_(caller.broker()),
       connection_(caller.connection() == nullptr ? 0 : caller.connection()->id()) {}
 
+void PublisherOrder::note_resumable_session(std::function<bool()> is_resumed) {
+  is_resumed_ = std::move(is_resumed);
+}
+
 void PublisherOrder::watch_request(std::function<bool()> has_left, bool has_given_up) {
   has_request_ended_ = std::move(has_left);
   is_request_given_up_ = has_given_up;
@@ -31,24 +35,24 @@ void PublisherOrder::watch_request(std::function<bool()> has_left, bool has_give
 bool PublisherOrder::is_input_late(const Caller& caller) const {
   const ClientSession* session = caller.connection();
   return broker_.catalogue().members().size() > 1 &&
-         (session == nullptr ? is_request_given_up_ : session->has_given_up());
+         (session == nullptr ? is_request_given_up_ : session->has_given_up() || is_resumed());
 }
 
 bool PublisherOrder::protects(const metadata::QueueDef& queue) const {
   const bool is_of_mqtt_session =
       queue.outlasts_clients() && queue.name.starts_with(metadata::kMqttQueuePrefix);
-  return is_resumable_ || is_of_mqtt_session ||
+  return is_resumable() || is_of_mqtt_session ||
          obeyed_settings(broker_, queue, broker_.policies_for(queue)).grouping.has_value();
 }
 
 bool PublisherOrder::has_publisher_left() const {
   if (connection_ == 0) return has_request_ended_ && has_request_ended_();
   const ClientSession* session = find_client_session(broker_, connection_);
-  return session == nullptr || session->over() || session->has_hung_up();
+  return session == nullptr || session->over() || session->has_hung_up() || is_resumed();
 }
 
 bool PublisherOrder::may_publisher_have_moved() const {
-  return is_resumable_ && !broker_.env().freshness().is_current;
+  return is_resumable() && !broker_.env().freshness().is_current;
 }
 
 void PublisherOrder::refuse(PublishBatch& batch, std::span<const RecordRef> records,

@@ -21,8 +21,8 @@ class PublisherOrder final : public OrderGuard,
   explicit PublisherOrder(const Caller& caller);
 
   /// The client repeats its unconfirmed messages when it resumes its session, so their order is
-  /// protected in all queues.
-  void note_resumable_session() { is_resumable_ = true; }
+  /// protected in all queues. `is_resumed` reports whether another connection has the session now.
+  void note_resumable_session(std::function<bool()> is_resumed);
   /// For a publisher without a connection. `has_given_up` is as in ClientSession.
   void watch_request(std::function<bool()> has_left, bool has_given_up);
   /// Whether the messages that the caller publishes now are late already.
@@ -35,11 +35,13 @@ class PublisherOrder final : public OrderGuard,
               const metadata::QueueDef& queue) override;
 
  private:
+  bool is_resumable() const { return static_cast<bool>(is_resumed_); }
+  bool is_resumed() const { return is_resumable() && is_resumed_(); }
+
   Broker& broker_;
   const std::uint64_t connection_;  ///< 0 for a request
-  std::function<bool()> has_request_ended_;
+  std::function<bool()> has_request_ended_, is_resumed_;
   bool is_request_given_up_{false};
-  bool is_resumable_{false};
   bool has_warned_{false};
 };
 

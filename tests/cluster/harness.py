@@ -382,8 +382,8 @@ class Bed:
     def split(self, *groups):
         faults.split(self.cluster, *groups)
 
-    def heal(self):
-        faults.heal(self.cluster)
+    def heal(self, first=None, *others):
+        faults.heal(self.cluster, first, others)
 
     def lose(self, percent, *names):
         faults.lose(self.cluster, percent, names)

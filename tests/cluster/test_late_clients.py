@@ -4,8 +4,10 @@ The tests sleep where the length of a fault is the subject.
 """
 
 import base64
+import contextlib
 import http.client
 import json
+import select
 import socket
 import time
 
@@ -119,7 +121,24 @@ def test_late_messages_of_each_protocol_keep_promised_orders_after(bed, fault):
     eq({*ordered, *late} - set(take_all(bed, "plain")), set(), "missing in the plain queue")
 
 
-@case(**SHIPPED, weight=10, table={"a_stall": stalled, "a_cut": cut_off})
+@contextlib.contextmanager
+def stalled_then_cut_from_n2(bed, node):
+    with stalled(bed, node):
+        yield
+        bed.cut(node, "n2")
+
+
+@contextlib.contextmanager
+def cut_off_longer_from_n2(bed, node):
+    bed.cut(node)
+    yield
+    bed.heal(node, "n1")
+
+
+@case(**SHIPPED, weight=10,
+      table={"a_stall": stalled, "a_cut": cut_off,
+             "a_stall_without_a_notice": stalled_then_cut_from_n2,
+             "a_cut_without_a_notice": cut_off_longer_from_n2})
 def test_a_resumed_mqtt_publisher_whose_old_socket_stays_open_keeps_its_order_after(bed, silence):
     declare_queues(bed)
     device = Device(bed, "n3", "sensor")
@@ -130,8 +149,27 @@ def test_a_resumed_mqtt_publisher_whose_old_socket_stays_open_keeps_its_order_af
         resumed = Device(bed, "n2", "sensor")
         for state in "23":
             resumed.publish("key", state)
+    # While n3 does not hear n2, it learns of the new connection only from the metadata.
+    select.select([device.link], [], [], 15)
+    bed.heal()
     await_departures(bed, "n3")
     eq(take_all(bed, "plain"), ["1", "2", "3"])
+
+
+@case(**SHIPPED, weight=20)
+def test_a_late_unsubscribe_takes_nothing_from_a_session_that_was_resumed_elsewhere(bed):
+    Device(bed, "n1", "reader").subscribe("key", 1).close()
+    bed.await_copies("n1")
+    device = Device(bed, "n3", "reader")
+    with stalled_then_cut_from_n2(bed, "n3"):
+        device.send(MQTT_UNSUBSCRIBE, b"\0\2" + text("key"))
+        time.sleep(DOWN_S)
+        resumed = Device(bed, "n2", "reader").subscribe("key", 1)
+    select.select([device.link], [], [], 15)
+    bed.heal()
+    await_departures(bed, "n3")
+    bed.channel("n3", confirm=True).basic_publish("amq.topic", "key", "routed", PERSISTENT)
+    eq(resumed.take(), "routed")
 
 
 @case(**SHIPPED, weight=6)

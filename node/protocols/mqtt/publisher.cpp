@@ -30,7 +30,10 @@ MqttPublisher::MqttPublisher(MqttContext& context)
   writer_.number_messages();
   writer_.leave_rate_to_protocol();
   writer_.leave_holds_to_protocol();
-  if (context.handle.outlives()) writer_.order().note_resumable_session();
+  if (context.handle.outlives())
+    writer_.order().note_resumable_session([alive = context.caller.alive(), &context] {
+      return !alive.expired() && context.handle.has_successor();
+    });
   if (context.options.annotates_client_id) encoder_.annotate_with(context.session.client_id());
 }
 
@@ -176,13 +179,17 @@ bool MqttPublisher::must_wait(const Result<void>& routed, bool is_confirmed) {
   return true;
 }
 
-void MqttPublisher::wait_for(metadata::QueueUid queue, bool& waits) {
+Caller::Retry MqttPublisher::begin_wait(bool& waits) {
   waits = true;
-  wait_for_hold(context_.caller, queue, [this, flag = &waits](Attempt) {
+  return [this, flag = &waits](Attempt) {
     *flag = false;
     write_staged();
     context_.session.touch();
-  });
+  };
+}
+
+void MqttPublisher::wait_for(metadata::QueueUid queue, bool& waits) {
+  wait_for_hold(context_.caller, queue, begin_wait(waits));
 }
 
 bool MqttPublisher::has_quota(const mqtt::Publish& publish) {
@@ -264,18 +271,20 @@ void MqttPublisher::stage(const mqtt::Publish& publish, std::uint64_t answer_num
                      answer_number, !publish.retain});
   const auto staged = std::prev(staged_.end());
   storing_bytes_ += storing_cost(staged->message);
+  if (answer_number != kNoAnswer && context_.handle.outlives())
+    staged->repeatable_since = broker.steady_ms();
   if (!publish.retain) return context_.session.touch();
   if (!orphans_) orphans_ = std::make_shared<Orphans>();
   const auto publish_orphans = [&broker, life = mqtt_state::sessions_of(broker).life(),
-                                vhost = context_.caller.vhost_name(), orphans = orphans_, staged,
-                                is_resumable = context_.handle.outlives(),
-                                since = broker.steady_ms()] {
+                                vhost = context_.caller.vhost_name(), orphans = orphans_, staged] {
     if (life.expired() || orphans->empty()) return;
     staged->ready = true;
-    const bool is_late = is_resumable && broker.steady_ms() - since >= OrderGuard::kLateMs;
-    for (; !orphans->empty() && orphans->front().ready; orphans->pop_front())
+    bool is_late = false;
+    for (; !orphans->empty() && orphans->front().ready; orphans->pop_front()) {
+      is_late = is_late || orphans->front().is_late(broker.steady_ms());
       if (!is_late || orphans->front().answer == kNoAnswer)
         mqtt_state::publish_unconfirmed(broker, vhost, orphans->front().message.view());
+    }
   };
   mqtt_state::retain(
       broker, context_.caller.vhost_name(), staged->message,
@@ -290,14 +299,21 @@ void MqttPublisher::stage(const mqtt::Publish& publish, std::uint64_t answer_num
       });
 }
 
-/// At the close, a message for a held queue is left out, like one that was never read. So are the
-/// later ones that await an acknowledgement, which the client sends again in order.
+/// At the close, a late message or one for a held queue is left out, like one that was never read.
+/// So are the later ones that await an acknowledgement, which the client sends again in order.
 void MqttPublisher::write_staged(bool closing) {
   if (staged_.empty() || (held_ && !closing)) return;
   bool leaves_out = false;
   std::size_t dropped = 0;
   for (; !staged_.empty() && staged_.front().ready; staged_.pop_front()) {
     const Staged& staged = staged_.front();
+    const bool is_late = staged.is_late(context_.broker().steady_ms());
+    // Only current metadata shows whether the session has been resumed elsewhere.
+    if (is_late && !closing && context_.broker().env().freshness().is_worth_waiting) {
+      context_.caller.catch_up({.awaits_lease = true}, begin_wait(held_));
+      break;
+    }
+    leaves_out = leaves_out || (is_late && closing);
     encoder_.set_topic(staged.message.topic);
     const auto routed = route();
     const metadata::QueueUid held = routed ? writer_.held_by() : 0;

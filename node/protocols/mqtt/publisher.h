@@ -7,6 +7,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -67,6 +68,11 @@ class MqttPublisher final : private BatchPublisher {
     mqtt_state::StoredMessage message;
     std::uint64_t answer;
     bool ready;
+    std::optional<Millis> repeatable_since{};  ///< set if a resumed session would repeat it
+
+    bool is_late(Millis now) const {
+      return repeatable_since && now - *repeatable_since >= OrderGuard::kLateMs;
+    }
   };
 
   /// The staged messages of a closed connection. Owner: the callbacks that wait for the metadata.
@@ -81,6 +87,8 @@ class MqttPublisher final : private BatchPublisher {
   bool waits_for_earlier(const mqtt::Publish& publish);
   Result<void> route();
   bool must_wait(const Result<void>& routed, bool is_confirmed);
+  /// Sets `waits`, and returns the callback that ends the wait.
+  Caller::Retry begin_wait(bool& waits);
   void wait_for(metadata::QueueUid queue, bool& waits);
   bool has_quota(const mqtt::Publish& publish);
   std::uint64_t add_answer(mqtt::PacketType type, std::uint16_t id);
@@ -102,7 +110,7 @@ class MqttPublisher final : private BatchPublisher {
   MqttEncoder encoder_;
   Attempt attempt_;
   bool retries_{false};  // a packet waits for a catch-up, a permission or a held queue
-  bool held_{false};     // the first staged message waits for a held queue
+  bool held_{false};     // the first staged message waits for a held queue or the metadata
   Earlier awaited_{Earlier::none};
   // The packet ids of the PUBLISH and PUBREL packets that a stored session is committing.
   std::multiset<std::uint16_t> receiving_, releasing_;

@@ -33,6 +33,18 @@ bool waits_for_majority(MqttContext& context, std::size_t packet_bytes) {
   return true;
 }
 
+/// As waits_for_majority. Only current metadata shows whether the session was resumed elsewhere.
+bool waits_for_current_metadata(MqttContext& context) {
+  if (!context.handle.outlives() || !context.broker().env().freshness().is_worth_waiting)
+    return false;
+  context.awaits_majority = true;
+  context.caller.catch_up({.awaits_lease = true}, [&context](Attempt) {
+    context.awaits_majority = false;
+    context.session.touch();
+  });
+  return true;
+}
+
 }  // namespace
 
 std::unique_ptr<Protocol> make_mqtt_session(Broker& broker, SessionDriver& driver, PeerInfo peer,
@@ -221,8 +233,9 @@ mqtt::Verdict MqttSession::take_control_packet(PacketType type, std::string_view
       return {};
     case PacketType::subscribe:
     case PacketType::unsubscribe: {
-      taken = !publisher_ || !publisher_->waits_for_storing();
-      if (!taken || has_given_up()) return {};
+      taken = (!publisher_ || !publisher_->waits_for_storing()) &&
+              !waits_for_current_metadata(*context_);
+      if (!taken || has_given_up() || context_->handle.has_successor()) return {};
       mqtt::FilterList filters;
       if (auto verdict = mqtt::decode_filters(type, body, version_, filters)) return verdict;
       subscriber().begin(type, std::move(filters));

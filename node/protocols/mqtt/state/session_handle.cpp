@@ -108,6 +108,15 @@ bool SessionHandle::is_incomplete() const {
 
 bool SessionHandle::outlives() const { return connection_ != nullptr && connection_->outlives; }
 
+bool SessionHandle::has_successor() const {
+  if (connection_ == nullptr || connection_->sessions == nullptr) return false;
+  const Broker& broker = connection_->sessions->broker();
+  const Entry* entry = find_entry(broker, connection_->vhost, session_key(connection_->client_id));
+  if (entry == nullptr || entry->revision == connection_->revision) return false;
+  const auto session = decode_session(entry->value);
+  return session && session->stamp > connection_->stamp;
+}
+
 // ---- QoS 2 from the client ----------------------------------------------------------------------
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): callers hand the message over.

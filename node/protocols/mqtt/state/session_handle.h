@@ -114,6 +114,9 @@ class SessionHandle {
   /// Whether the session outlives the connection. If not, the connection keeps its QoS 2 state in
   /// its own memory, and publishes through its MessageWriter.
   bool outlives() const;
+  /// Whether a newer connection has claimed the session. After a fault, the metadata can show that
+  /// before the other node's notice displaces this connection.
+  bool has_successor() const;
 
   /// Takes a QoS 2 PUBLISH, and routes it exactly once, even if this node dies. A packet id that
   /// has been received and not released is not routed again. Send PUBREC after `done`, which
