@@ -249,9 +249,9 @@ void MqttPublisher::close() {
   if (const auto body = moving_.lock()) body->finish_now();
   // Only write_staged() leaves out the messages for held queues.
   if (orphans_ && !context_.broker().alarms().has_holds()) {
-    orphans_->splice(orphans_->end(), staged_, std::ranges::find(staged_, false, &Staged::ready),
-                     staged_.end());
-    for (std::size_t i = 0; i < orphans_->size(); ++i)
+    orphans_->messages.splice(orphans_->messages.end(), staged_,
+                              std::ranges::find(staged_, false, &Staged::ready), staged_.end());
+    for (std::size_t i = 0; i < orphans_->messages.size(); ++i)
       context_.caller.count(&MessageCounts::publish);
   }
   for (Staged& staged : staged_) staged.ready = true;
@@ -271,19 +271,18 @@ void MqttPublisher::stage(const mqtt::Publish& publish, std::uint64_t answer_num
                      answer_number, !publish.retain});
   const auto staged = std::prev(staged_.end());
   storing_bytes_ += storing_cost(staged->message);
-  if (answer_number != kNoAnswer && context_.handle.outlives())
-    staged->repeatable_since = broker.steady_ms();
   if (!publish.retain) return context_.session.touch();
+  if (context_.handle.outlives()) staged->retained_since = broker.steady_ms();
   if (!orphans_) orphans_ = std::make_shared<Orphans>();
   const auto publish_orphans = [&broker, life = mqtt_state::sessions_of(broker).life(),
                                 vhost = context_.caller.vhost_name(), orphans = orphans_, staged] {
-    if (life.expired() || orphans->empty()) return;
+    std::list<Staged>& messages = orphans->messages;
+    if (life.expired() || messages.empty()) return;
     staged->ready = true;
-    bool is_late = false;
-    for (; !orphans->empty() && orphans->front().ready; orphans->pop_front()) {
-      is_late = is_late || orphans->front().is_late(broker.steady_ms());
-      if (!is_late || orphans->front().answer == kNoAnswer)
-        mqtt_state::publish_unconfirmed(broker, vhost, orphans->front().message.view());
+    for (; !messages.empty() && messages.front().ready; messages.pop_front()) {
+      orphans->has_gap = orphans->has_gap || messages.front().is_late(broker.steady_ms());
+      if (!orphans->has_gap || messages.front().answer == kNoAnswer)
+        mqtt_state::publish_unconfirmed(broker, vhost, messages.front().message.view());
     }
   };
   mqtt_state::retain(
@@ -336,6 +335,7 @@ void MqttPublisher::write_staged(bool closing) {
             staged.answer);
   }
   writer_.flush();
+  if (leaves_out && orphans_) orphans_->has_gap = true;
   if (dropped != 0)
     context_.broker().log().warning(
         LogArea::connection,

@@ -68,15 +68,18 @@ class MqttPublisher final : private BatchPublisher {
     mqtt_state::StoredMessage message;
     std::uint64_t answer;
     bool ready;
-    std::optional<Millis> repeatable_since{};  ///< set if a resumed session would repeat it
+    std::optional<Millis> retained_since{};  ///< set only in a session that can be resumed
 
     bool is_late(Millis now) const {
-      return repeatable_since && now - *repeatable_since >= OrderGuard::kLateMs;
+      return retained_since && now - *retained_since >= OrderGuard::kLateMs;
     }
   };
 
   /// The staged messages of a closed connection. Owner: the callbacks that wait for the metadata.
-  using Orphans = std::list<Staged>;
+  struct Orphans {
+    std::list<Staged> messages;
+    bool has_gap{false};  ///< the client repeats one of its messages, and so all later ones
+  };
 
   void on_dispatched(const PublishBatchRef& batch) override;
   void on_settled(PublishBatch&) override { context_.session.touch(); }

@@ -139,8 +139,9 @@ bool GroupQueue::drop_late_publishes() {
     if (!late.contains(&guard)) continue;
     const OrderGuard::Verdict verdict = guard.judge_late(batch);
     if (verdict == OrderGuard::Verdict::in_order) continue;
-    if (verdict == OrderGuard::Verdict::unknown &&
-        now - std::max(since_, doubts_since) < kCatchUpMs) {
+    const bool may_catch_up = now - std::max(since_, doubts_since) < kCatchUpMs ||
+                              host_.cluster().freshness().is_worth_waiting;
+    if (verdict == OrderGuard::Verdict::unknown && may_catch_up) {
       outbox_.doubts_since = doubts_since;
       return false;
     }
