@@ -43,6 +43,12 @@ void AbsenceWatch::tick() {
 void AbsenceWatch::react(const metadata::MemberDef& member, Absence& absence) {
   using membership::Reaction;
   Member& app = *host_.member();
+  // The member's next process may serve clients behind a broken link.
+  if (absence.ended != 0 && !is_latest(member.id, absence.ended) &&
+      !host_.is_connected(raft::NodeId(member.id))) {
+    absence.ended = 0;
+    app.on_node_down(raft::NodeId(member.id), false);
+  }
   const bool may_drop = !absence.drop_proposed && app.leads();
   // A node that was cut off has had nobody to object, so it asks again before it tells others.
   if (absence.ended != 0) {

@@ -66,7 +66,8 @@ class Member {
   virtual std::uint64_t incarnation_of(raft::NodeId peer) const = 0;
   /// Whether the peer's broker has started and answers.
   virtual bool broker_answers(raft::NodeId peer) const = 0;
-  /// Ends the peer's consumers on this node, and requeues the messages that they held.
+  /// Ends the peer's consumers on this node, and requeues the messages that they held. A call
+  /// without `process_ended` revokes an earlier end, because the peer has started again.
   virtual void on_node_down(raft::NodeId peer, bool process_ended) = 0;
 
   /// This node's copy of the metadata group, or null before that is opened.

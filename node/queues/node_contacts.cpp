@@ -20,6 +20,11 @@ bool NodeContacts::note_ended(std::uint64_t member) {
   return true;
 }
 
+void NodeContacts::revoke_end(std::uint64_t member) {
+  if (const auto found = nodes_.find(member); found != nodes_.end() && found->second.has_ended)
+    found->second = {};
+}
+
 bool NodeContacts::announce_ends(const Served& queues) {
   constexpr int kAtOnce = 512;
   if (announced_.empty()) return false;

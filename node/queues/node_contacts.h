@@ -23,6 +23,7 @@ class NodeContacts {
   void note_session_lost(std::uint64_t member) { nodes_[member].first_holder = 0; }
   /// Returns false if the end of that process was known already.
   bool note_ended(std::uint64_t member);
+  void revoke_end(std::uint64_t member);
   /// Tells a few more queues of ended processes. Returns true if another turn is needed.
   bool announce_ends(const Served& queues);
 

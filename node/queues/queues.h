@@ -266,6 +266,7 @@ class Queues final : public QueueHost,
   void note_running() override { contacts_.note_running(steady_ms()); }
   void on_session_changed(pipe::MemberId member) override;
   void on_process_ended(pipe::MemberId member) override;
+  void revoke_end(pipe::MemberId member) override { contacts_.revoke_end(member); }
   // ---- ProxyHost
   void want_proxy_pump(metadata::QueueUid uid, Millis at) override;
   void note_consumed(const metadata::QueueDef& def) override;

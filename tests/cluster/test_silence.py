@@ -7,9 +7,12 @@ import re
 import socket
 import time
 
+import pika
+
 from harness import case, check, eq, limping, until
 from test_http import PLUGIN, get
 from test_lost_entries import said_by
+from timers import SHORT_OUTAGE_WAIT
 
 # No wait of these tests is long enough for silence alone to delete a queue.
 PATIENT = "net_ticktime = 3600\n"
@@ -130,6 +133,28 @@ def test_a_member_without_a_link_learns_of_an_end_from_another(bed):
             reset_packets(bed, "n1", f"ip saddr {bed['n3'].address}")
         bed["n3"].kill()
     check_end(bed, kill_behind_a_firewall)
+
+
+@case(weight=15, oracle=False, steady=False, conf=PATIENT + SHORT_OUTAGE_WAIT)
+def test_the_end_of_a_process_does_not_count_for_the_next_one_behind_a_broken_link(bed):
+    """A node confirms and drops the messages for the transient queues of an ended process."""
+    with new_log_lines(bed, "n2", "the process of node rabbit@n3 has ended"):
+        bed["n3"].kill()
+    bed.cut("n2", "n3")
+    bed.start("n3")
+    owner, channel = fill_queues_of_n3(bed), bed.channel("n2", confirm=True)
+
+    def is_refused():
+        try:
+            channel.basic_publish("", "work", "unreachable")
+        except pika.exceptions.NackError:
+            return True
+        return False
+    until(is_refused, "n2 refuses a message that it cannot deliver")
+    channel.basic_publish("", "inbox", "replayed")
+    bed.heal()
+    eq(owner.basic_get("inbox")[2], b"kept")
+    eq(until(lambda: owner.basic_get("inbox")[2], "n2 replays the subscriber's message"), b"replayed")
 
 
 @case(weight=8, oracle=False, steady=False, conf=PATIENT)

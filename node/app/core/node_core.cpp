@@ -293,7 +293,7 @@ void NodeCore::on_pipe_frame(raft::NodeId peer, const std::string* frame) {
 void NodeCore::on_peer_up(raft::NodeId peer) {
   if (is_down_) return;
   group_->on_peer_up(peer);
-  broker().clients().owners().silent_members.on_connected(peer.value);
+  broker().clients().owners().silent_members.revoke_end(peer.value);
   broker().pipes().on_peer_up(peer.value);
   queue_groups().members_changed();  // the peer's queue copies may vote again
 }
@@ -311,6 +311,8 @@ void NodeCore::on_node_down(raft::NodeId peer, bool process_ended) {
   if (process_ended) {
     broker().clients().owners().silent_members.on_process_ended(peer.value);
     broker().clients().owners().peer_queues.begin_sweep(peer.value);
+  } else {
+    broker().clients().owners().silent_members.revoke_end(peer.value);
   }
   links_.loop.want_turn();
 }

@@ -15,7 +15,7 @@ class SilentMembers {
  public:
   void set_limits(const membership::SilenceLimits& limits) { limits_ = limits; }
   void on_process_ended(std::uint64_t member) { ended_.insert(member); }
-  void on_connected(std::uint64_t member) { ended_.erase(member); }
+  void revoke_end(std::uint64_t member) { ended_.erase(member); }
 
   Millis wait_before(membership::Reaction reaction) const {
     return membership::wait_before(reaction, limits_);

@@ -108,6 +108,10 @@ void Backlog::on_peer_ended() {
   clear_entries();
 }
 
+void Backlog::revoke_end() {
+  if (std::exchange(has_ended_, false)) peer_incarnation_ = 0;
+}
+
 void Backlog::on_session(std::uint64_t incarnation) {
   const std::uint64_t before = std::exchange(peer_incarnation_, incarnation);
   const bool is_other = before != 0 && before != incarnation;

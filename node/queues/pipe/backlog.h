@@ -43,6 +43,8 @@ class Backlog {
   void on_queue_deleted(metadata::QueueUid uid);
   /// Frees the publishes, because the peer's process has ended.
   void on_peer_ended();
+  /// Further publishes are for the peer's next process, if one has ended.
+  void revoke_end();
   /// Drops everything if the session is with another process than the last one.
   void on_session(std::uint64_t incarnation);
 

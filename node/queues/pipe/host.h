@@ -83,6 +83,8 @@ class LocalQueues {
   virtual void on_session_changed(MemberId) {}
   /// The member's process has ended, with its clients and its transient queues.
   virtual void on_process_ended(MemberId) {}
+  /// The member may have a running process, even if an earlier one has ended.
+  virtual void revoke_end(MemberId) {}
   /// Precedes each frame and each tick, so that a pause of this process is noticed.
   virtual void note_running() {}
 };

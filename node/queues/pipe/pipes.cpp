@@ -238,9 +238,9 @@ void Pipes::on_peer_down(MemberId id) {
 }
 
 void Pipes::on_node_down(MemberId id, bool process_ended) {
-  if (process_ended) peer(id).absent.on_peer_ended();
+  process_ended ? peer(id).absent.on_peer_ended() : peer(id).absent.revoke_end();
   peer(id).link.on_node_down();
-  if (process_ended) host_.local_queues().on_process_ended(id);
+  process_ended ? host_.local_queues().on_process_ended(id) : host_.local_queues().revoke_end(id);
   host_.want_pipe_turn();
 }
 

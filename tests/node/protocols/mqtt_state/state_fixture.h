@@ -106,7 +106,7 @@ class StateCluster : public test::ClusterTest {
     deaths_->erase(id);
     for (const Node& other : nodes_) {
       if (other.id == id || !other.alive) continue;
-      silent_members_of(other.id).on_connected(id);
+      silent_members_of(other.id).revoke_end(id);
       join(id, other.id);
     }
     settle();
